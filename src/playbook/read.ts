@@ -40,7 +40,7 @@ import { type LocatedNode, type Range, findHighlightRangeForKeyPath } from './pl
 import type { UnlocatedProblem } from './problem.ts'
 import { resolvePlaybook } from './resolve.ts'
 import { checkInheritedAddresses, checkOwnIdentity } from './separation.ts'
-import { validatePlaybookAgainstSchema } from './shape.ts'
+import { type Shape, validatePlaybookAgainstSchema } from './shape.ts'
 import { Sources } from './sources.ts'
 import type { GitSource } from './stepLock.ts'
 import type { Topology } from './topology.ts'
@@ -145,7 +145,7 @@ export function readPlaybook(
     const ruleFindings = [
       ...(toleratesRisks ? findings.map(tolerateRisk) : findings),
       ...activeRules(topology),
-    ]
+    ].filter(finding => !mayFollowFromSchemaError(finding, shape))
     const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...locateFindings(ruleFindings)])
     const resolved = hasErrors(diagnostics)
       ? {}
@@ -168,6 +168,20 @@ export function readPlaybook(
     }
   }
   return recheckWithRules(rules)
+}
+
+/**
+ * True if a finding may be about a setting that is only misspelt, so that its advice would mislead.
+ * The key that ends or accepts a risk may lie in any section.
+ */
+function mayFollowFromSchemaError(finding: Finding, { problems, maybeMisspelt = [] }: Shape): boolean {
+  if (problems.length === 0) return false
+  const { code, path, message, help = '' } = finding
+  if (getFindingDoc(code).isRisk) return true
+  const words = `${message} ${help}`.split(/\W+/)
+  return maybeMisspelt.some(
+    ({ section, key }) => section.every((part, i) => part === path[i]) && words.includes(key),
+  )
 }
 
 function withRecheckDisabled(unreadable: Omit<LoadedPlaybook, 'recheckWithRules'>): LoadedPlaybook {

@@ -32,6 +32,8 @@ export interface Shape {
   /** The parsed playbook. Present only if it is valid enough for further checks to run. */
   readonly playbook?: Playbook
   readonly problems: readonly Problem[]
+  /** Each unknown key, and the keys that are missing beside it, with the path of their map. */
+  readonly maybeMisspelt?: readonly { readonly section: Path; readonly key: string }[]
 }
 
 /** JSON Schema keywords whose violation leaves the value's type correct, so that checking can continue. */
@@ -60,8 +62,17 @@ export function validatePlaybookAgainstSchema(written: LocatedNode, source: stri
   const { problems, hasValidTypes } = describeSchemaErrors(errors, root, source)
   return {
     problems,
+    maybeMisspelt: errors.flatMap(error => listKeysThatMayBeMeant(error, root)),
     ...(hasValidTypes && errors.every(isNonFatalSchemaError) && { playbook: root.value as Playbook }),
   }
+}
+
+function listKeysThatMayBeMeant({ keyword, instancePath, params }: SchemaProblem, root: LocatedNode) {
+  if (keyword !== 'additionalProperties') return []
+  const section = parseJsonPointer(instancePath, root)
+  const knownKeys = Object.keys(findSchemaAt(section, root.value, playbookSchema)?.properties ?? {})
+  const missingKeys = knownKeys.filter(key => !getNodeAt(root, [...section, key]))
+  return [String(params['additionalProperty']), ...missingKeys].map(key => ({ section, key }))
 }
 
 /** True if the remaining playbook checks can still run despite this schema error, so that one pass reports more problems. */
