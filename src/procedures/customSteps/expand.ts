@@ -19,13 +19,14 @@ import {
   UndecidedError,
   type KeyPath,
 } from '../../steps/errors.ts'
+import { copiesOntoItself } from '../../steps/kinds/copy.ts'
 import { branchFact } from '../../steps/kinds/git.ts'
 import { draftStep } from '../../steps/kinds/kindTable.ts'
 import { fileFact } from '../../steps/kinds/paths.ts'
 import { extraFilesFact } from '../../steps/kinds/prune.ts'
 import type { StepDraft, HostContext } from '../../steps/kinds/stepKind.ts'
 import { listUpgradeQueries, readAvailableUpgrades } from '../../steps/kinds/upgrade.ts'
-import { evaluateWholeAction } from '../../steps/language/actionFromValue.ts'
+import { buildStandInAction, evaluateWholeAction } from '../../steps/language/actionFromValue.ts'
 import {
   type ExpressionLanguage,
   createLanguageWithFacts,
@@ -328,7 +329,6 @@ function buildHostStep(
     if (applies === false) return []
     if (applies === undefined) undecidedConditions.push(when.trim())
   }
-  const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
   const rememberMissingQuery = (error: UndecidedError): void => {
     // Planning runs this query, and tries again.
@@ -336,9 +336,13 @@ function buildHostStep(
     if (query && (GIT_AND_PRUNE_FACTS.has(query.fact) || spec.whole)) decidingQuery = query
     onUndecided(error)
   }
-  const tryToDraft = () => draftStepToleratingMissingValue(action, context, undecidedConditions)
-  const areLoopItemsKnown = scope.itemsOf === undefined
-  const realDraft = areLoopItemsKnown ? catchUndecided(tryToDraft, rememberMissingQuery) : undefined
+  const tryIfDecided = <T>(compute: () => T): T | undefined =>
+    scope.itemsOf === undefined ? catchUndecided(compute, rememberMissingQuery) : undefined
+  const knownAction = spec.actions[0] ?? tryIfDecided(() => evaluateWholeAction(spec, read))
+  const action = omitNullKeys(knownAction ?? buildStandInAction(spec), read)
+  const realDraft =
+    knownAction && tryIfDecided(() => draftStepToleratingMissingValue(action, context, undecidedConditions))
+  if (realDraft && spec.hosts.length > 1 && copiesOntoItself(realDraft, host)) return []
   const draft = realDraft ?? draftPlaceholderStep(context, action, entry, topology, language, decidingQuery)
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)

@@ -68,6 +68,11 @@ function draftCopyStep(spec: CopyFileSpec, context: HostContext, keyPath: KeyPat
   }
 }
 
+/** True for a copy whose target is its own source. */
+export function copiesOntoItself({ run }: StepDraft, host: string): boolean {
+  return run.some(op => 'relay' in op && op.on === host && op.to !== 'downloads' && op.to.path === op.relay)
+}
+
 function draftFetchStep(spec: FetchSpec, { read }: HostContext, keyPath: KeyPath): StepDraft {
   const source = readSourcePath(read, spec.source, [...keyPath, 'source'])
   return {
@@ -105,7 +110,7 @@ const simulatePlace: InstantSimulator = (line, host, simulation) => {
 
 export const copyKind: StepKind<CopyFileSpec> = {
   title: 'Copy a file from another host',
-  does: 'Streams a file of any size from the host `from` through the controller, compares the sha256 checksums on both hosts, and then renames it to `path`. It runs on every apply, but sends nothing if `path` has that content already. An interrupted copy continues where it stopped.',
+  does: 'Streams a file of any size from the host `from` through the controller, compares the sha256 checksums on both hosts, and then renames it to `path`. It runs on every apply, but sends nothing if `path` has that content already. An interrupted copy continues where it stopped. If the step has several hosts, it leaves the source file itself alone.',
   care: 'The disk needs room for the new file beside the old one, which no rollback brings back. Of a file that grows, the copy has what was there at its start. The source host serves one copy at a time. A copy that is given up leaves `.runbook-copy-…` beside `path`.',
   draft: draftCopyStep,
   touches: ({ touches }) => touches,

@@ -8,12 +8,16 @@ import { createOutputAsCodeError, listTextsThatAddCode } from './hostValuesInScr
 import { listInterpretedWords } from './interpretedWords.ts'
 import type { ValueReader } from './reader.ts'
 
-/** Evaluates an action that is given as a single `${{ … }}`. @throws StepError if the result violates the playbook schema */
-export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader): ActionSpec {
-  const [only] = whole
+/** Stands for a computed action whose value is not known yet. Its step never runs. */
+export function buildStandInAction({ whole = [] }: StepSpec): ActionSpec {
+  return { kind: 'pause', message: whole[0]?.keys ?? '', always: true }
+}
+
+/** Evaluates an action that is given as a single `${{ … }}`. @throws UndecidedError, or StepError if the result violates the playbook schema */
+export function evaluateWholeAction(spec: StepSpec, read: ValueReader): ActionSpec {
+  const [only] = spec.whole ?? []
   if (only === undefined) throw new Error('a step without an action was made')
   const { kind, keys } = only
-  if (read.scope.itemsOf !== undefined) return { kind: 'pause', message: keys, always: true }
   const result = read.plain(keys, [kind])
   const shortKey = findShortKey(kind)
   const value =
@@ -23,7 +27,7 @@ export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader)
       'RB0905',
       [kind],
       `'${keys}' is ${describeType(value)}, and a map is wanted`,
-      'as in { name: ann }',
+      kind === 'command' ? `to run a text, write command: { shell: '${keys}' }` : 'as in { name: ann }',
     )
   const unquoted = read.listHostTexts(keys).filter(({ isQuoted }) => !isQuoted)
   visitNestedObjects(value, object => {

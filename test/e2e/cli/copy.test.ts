@@ -32,6 +32,11 @@ describe('copy and fetch on simulated hosts', () => {
     expect(readFileSync(join(site.folder, '.runbook/downloads/h2/srv/dump'), 'utf8')).toBe('rows\n')
   })
 
+  it('leaves the original alone on the source host', async () => {
+    const steps = await planned(toSteps('copy: { from: h1, source: /dump, path: /dump, owner: postgres }'))
+    expect(steps.map(({ host }) => host)).toEqual(['h2'])
+  })
+
   it('survives every single fault', async () => {
     const site = await open(DUMP, `hosts: h2, ${COPY}`, 'hosts: h2, fetch: { source: /srv/dump }')
     expect(await site.type('runbook rehearse own.yml')).toMatchObject({ code: 0 })

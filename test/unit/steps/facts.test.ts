@@ -81,6 +81,26 @@ describe('facts of a playbook', () => {
     expect(on.probes.slice(0, 2).every(words => words.includes('cat /srv/release'))).toBe(true)
   })
 
+  it.each([
+    ['command: \'${{ { "shell": "touch /srv/" + facts.release } }}\'', 'touch /srv/r3'],
+    ['file: \'${{ { "path": "/x", "content": facts.release } }}\'', 'write /x'],
+    ['command: \'${{ { "argv": ["touch", "/" + string(machine.root)] } }}\'', 'touch /true'],
+  ])('may decide a whole action, as in %s', async (action, shown) => {
+    const on = await setUp(`${release}steps: [{ name: x, hosts: a, ${action} }]\n`, {
+      'a:/srv/release': 'r3\n',
+    })
+    const { plan } = await on.plan()
+    expect(plan.steps.flatMap(({ run }) => run.map(showOp))).toEqual([expect.stringContaining(shown)])
+  })
+
+  it('are not run as a command unless the step says `shell`', async () => {
+    const steps = "steps: [{ name: x, hosts: a, command: '${{ facts.release }}' }]\n"
+    const on = await setUp(release + steps, { 'a:/srv/release': 'reboot\n' })
+    expect(expandSteps(on.topology, (await on.plan()).facts).findings).toMatchObject([
+      { code: 'RB0905', help: expect.stringContaining('{ shell: ') as string },
+    ])
+  })
+
   it('have their default where the command fails', async () => {
     expect(await contents(release + onChange, { 'b:/srv/release': 'r4\n' })).toEqual([['a', 'none']])
   })

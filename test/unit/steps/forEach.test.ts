@@ -118,7 +118,7 @@ steps:
     ],
     [
       one('forEach: [[x]], command: "${{ item[0] }}"').replace('Account', '"A ${{ item[0] }}"'),
-      ["RB0905 '${{ item[0] }}' is a text, and a map is wanted; as in { name: ann }"],
+      ["RB0905 '${{ item[0] }}' is a text, and a map is wanted; to run a text, write command: { shell:"],
     ],
   ])('%s is refused', async (steps, words) => {
     const observed = await told(steps)
