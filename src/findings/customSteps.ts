@@ -200,7 +200,8 @@ export const customStepsDocs = {
     fix: 'Change the value, or write the step that this case needs and remove the call.',
   },
   RB0963: {
-    severity: 'warning',
+    severity: 'error',
+    isRisk: true,
     title: 'A URL contains a password',
     why: "runbook hides the password in the text of a plan, in logs and in journals. The password is still visible in the playbook, in saved plans, and in the plan formats `json`, `bash` and `runbook.md`. Every user of the host can read it in the arguments of the download, or in the package source's file.",
     fix: 'Remove the password from the URL. For apt, write the login to a file in /etc/apt/auth.conf.d with a `file` step and `secret(…)`. For a download, use a `command` step that gets the secret in `env` or `stdin`.',
@@ -223,7 +224,7 @@ export const customStepsDocs = {
     severity: 'error',
     isRisk: true,
     title: "A script's pipes cannot be checked for errors",
-    why: 'A script stops at its first error, also inside a pipe. For that, runbook has to find its pipes, which it cannot do in a script with a syntax error.',
+    why: 'A script stops at its first error, also inside a pipe. For that, runbook has to find its pipes, which it cannot do in a script with a syntax error. The checks must also fit into the line of a cron job.',
     fix: 'Correct the script. Or begin it with a line `set +e`, and check for errors yourself.',
     acceptable: true,
   },
@@ -260,6 +261,14 @@ export const customStepsDocs = {
     title: "A step's path has a `*`",
     why: 'A path names one file or folder. A step that removes `/tmp/*` finds no file of that name, and counts as done.',
     fix: 'Use a `command`, such as `find /tmp -mindepth 1 -delete`. If the name really has a `*`, accept this finding.',
+    acceptable: true,
+  },
+  RB0979: {
+    severity: 'error',
+    isRisk: true,
+    title: "Another step overwrites a `firewall` step's rules",
+    why: 'With nftables, a `firewall` step appends its rules to the configuration file. A step that writes the whole file removes them, so they are gone after the next reload or reboot.',
+    fix: 'Write the rules into the content of that step, and delete the `firewall` step. If the host uses ufw or firewalld, accept this finding.',
     acceptable: true,
   },
 } satisfies FindingDocs

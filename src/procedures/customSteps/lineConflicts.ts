@@ -9,6 +9,30 @@ import type { ExpandedEntry } from './expansion.ts'
 
 type FileEdit = Check['args']
 
+const NFTABLES_FILES = ['/etc/nftables.conf', '/etc/sysconfig/nftables.conf']
+
+/** A `firewall` step appends to the configuration of nftables, so its rules would be gone after the next reboot. */
+export function checkFirewallFileConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
+  const firewallSteps = expanded.filter(({ steps }) => steps.some(({ kind }) => kind === 'step.firewall'))
+  if (firewallSteps.length === 0) return []
+  const writers = indexWritersByPlace(expanded)
+  return firewallSteps.flatMap(({ steps, path }) => {
+    const places = steps.flatMap(({ host }) => NFTABLES_FILES.map(file => `${host} ${file}`))
+    const writer = places.map(place => writers.get(place)).find(Boolean)
+    if (!writer) return []
+    const message = `it adds rules to the configuration of nftables, which '${writer.spec.name}' writes whole`
+    return createFinding('RB0979', path, message, 'add the rules to the content of that step')
+  })
+}
+
+function indexWritersByPlace(expanded: readonly ExpandedEntry[]): ReadonlyMap<string, ExpandedEntry> {
+  const writers = new Map<string, ExpandedEntry>()
+  for (const entry of expanded)
+    for (const { host, run } of entry.steps)
+      for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
+  return writers
+}
+
 /** Reports edits that undo each other, or that change a file which another step overwrites. */
 export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const edits = expanded.flatMap(entry =>
@@ -21,10 +45,7 @@ export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly
     ),
   )
   if (edits.length === 0) return []
-  const writers = new Map<string, ExpandedEntry>()
-  for (const entry of expanded)
-    for (const { host, run } of entry.steps)
-      for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
+  const writers = indexWritersByPlace(expanded)
   const editsWithKnownText = edits.filter(({ check }) => getProperty(check.args, 'value') === undefined)
   const editsByFile = Map.groupBy(editsWithKnownText, edit => edit.place)
   const findings = new Map<ExpandedEntry, Finding>()

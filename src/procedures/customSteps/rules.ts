@@ -36,7 +36,7 @@ import { findingKey } from './duplicateFindings.ts'
 import { getCachedExpressionLanguage, listVarSets, expandSteps } from './expand.ts'
 import type { ExpandedEntry, Expansion } from './expansion.ts'
 import { findInactiveFirewalls } from './firewalls.ts'
-import { checkLineConflicts } from './lineConflicts.ts'
+import { checkFirewallFileConflicts, checkLineConflicts } from './lineConflicts.ts'
 import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'
 import { validateOnChange } from './onChange.ts'
 import { checkPathConflicts } from './pathConflicts.ts'
@@ -107,7 +107,13 @@ function checkStepConflicts(
   const phases = isProcedure(topology) ? splitIntoPhases(expanded) : [expanded]
   // A procedure may clear a path and make it anew.
   const ofPaths = topology.procedure ? [] : [checkPathConflicts]
-  const checks = [checkContentConflicts, checkLineConflicts, ...ofPaths, checkSettingConflicts]
+  const checks = [
+    checkContentConflicts,
+    checkLineConflicts,
+    checkFirewallFileConflicts,
+    ...ofPaths,
+    checkSettingConflicts,
+  ]
   const conflicts = phases.flatMap(phase => checks.flatMap(check => check(phase.filter(isUnconditional))))
   // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
   return [...Map.groupBy(conflicts, findingKey).values()].flatMap(([first]) => first ?? [])

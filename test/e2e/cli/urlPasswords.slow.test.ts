@@ -10,9 +10,7 @@ import { createTempFolder } from '../../support/tempFolder.ts'
 
 const folder = createTempFolder()
 const site = join(folder, 'site.yml')
-writeFileSync(
-  site,
-  `runbook: 1
+const PLAYBOOK = `runbook: 1
 name: site
 hosts: { h1: { address: 198.51.100.11 } }
 steps:
@@ -21,13 +19,18 @@ steps:
   - name: Key
     packageSource: { name: b, suites: [x], url: 'https://example.com:8443/@b', keyUrl: 'https://ann:hunter2@example.com/key' }
   - { name: Public, packageSource: { name: c, suites: [x], url: 'https://example.com:8443/@c' } }
-`,
-)
+`
+writeFileSync(site, `${PLAYBOOK}accept: [{ code: RB0963, reason: the password is public }]\n`)
 
-it('warns of each step with a password in a URL, and shows the password in no view of the plan', async () => {
+it('refuses each step with a password in a URL', async () => {
   const captured = captureIo(folder)
-  expect(await typed(['validate', site], captured.io)).toBe(0)
-  expect((captured.out + captured.err).match(/warning\[RB0963\]/g)).toHaveLength(3)
+  writeFileSync(join(folder, 'unaccepted.yml'), PLAYBOOK)
+  expect(await typed(['validate', join(folder, 'unaccepted.yml')], captured.io)).toBe(10)
+  expect((captured.out + captured.err).match(/error\[RB0963\]/g)).toHaveLength(3)
+})
+
+it('shows an accepted password in no view of the plan', async () => {
+  const captured = captureIo(folder)
   for (const format of ['text', 'md', 'html'])
     expect(await typed(['plan', site, '--offline', '--commands', '--format', format], captured.io)).toBe(0)
   expect(await typed(['plan', site, '--offline'], captured.io)).toBe(0)

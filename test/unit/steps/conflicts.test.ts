@@ -8,6 +8,12 @@ describe('two steps that undo each other', () => {
   const check = (first: string, second: string) =>
     told(`  - { name: A, ${first} }\n  - { name: B, ${second} }\n`)
 
+  it('are a firewall rule, and the whole configuration of nftables', async () => {
+    expect(
+      await check('firewall: { ports: [80] }', 'file: { path: /etc/nftables.conf, content: a }'),
+    ).toEqual([expect.stringMatching(/RB0979 .*'B' writes whole/)])
+  })
+
   it.each([
     ['service: { name: a }', 'service: { name: a.service, state: stopped }', 'service a not active'],
     [
