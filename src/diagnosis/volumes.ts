@@ -8,7 +8,7 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { PIN } from '../products/stacks/compose/spec.ts'
-import { findDumpCommands } from '../products/volumes/databases.ts'
+import { isDumped } from '../products/volumes/databases.ts'
 import {
   getVolumePlaybookPath,
   isBackedUp,
@@ -148,7 +148,7 @@ export function listRestoredDatabasesThatLackData(topology: Topology, facts: Fac
   const failedRestores = locateVolumes(topology, facts).filter(
     one => 'copy' in one && hasRestoreFailed(one.copy),
   )
-  const isDatabase = (volume: Volume) => findDumpCommands(volume.decision)
+  const isDatabase = (volume: Volume) => isDumped(volume.decision)
   return failedRestores.filter(({ volume }) => isDatabase(volume)).map(({ volume }) => volume.name)
 }
 

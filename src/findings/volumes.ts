@@ -133,8 +133,8 @@ export const volumeDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A failure before a pipe would go unseen',
-    why: '`dump`, `load` and `count` run with `pipefail`, in bash or else in sh. This sh lacks that option, so `pg_dump | gzip` ends with 0 even if the dump fails half way. Such a backup replaces no older one and exits with 21, and `status` says AT RISK, until a later one is whole or you accept this code.',
-    fix: 'Write the command without a pipe, such as `pg_dump shop >/tmp/dump && gzip </tmp/dump`, or install bash where it runs.',
+    why: 'The pipes of `count`, and of a `dump` or `load` that begins with `set +e`, are checked by `pipefail`, in bash or else in sh. This sh lacks that option, so a pipe ends with 0 even if its first command fails half way. Such a backup replaces no older one and exits with 21, and `status` says AT RISK, until a later one is whole or you accept this code.',
+    fix: 'Delete `set +e`, write `A >FILE && B <FILE` in place of `A | B`, or install bash where the command runs.',
   },
   RB1454: {
     severity: 'error',

@@ -9,6 +9,12 @@ import type { Value } from './step.ts'
 /** The flag of `sh` for a script that stops at its first error. */
 export const STRICT_FLAG = '-ec'
 
+/** Has the flag's effect in a script that is handed to a shell as text. */
+export const STRICT_PREFIX = 'set -e; '
+
+/** The beginning of such a script if it checks its pipes itself. */
+export const CHECKS_ITS_PIPES = `${STRICT_PREFIX}runbook_part`
+
 /** Two file descriptors that the script does not use: one for the exit codes, and one for the pipeline's output. */
 export type SpareDescriptors = readonly [codes: string, output: string]
 
@@ -72,9 +78,17 @@ function removeInsertionsAround(script: Value): Value {
   return { join: texts.flatMap((part, i) => [part, ...gaps.slice(i, i + 1)]) }
 }
 
-/** Returns a command whose script is as the playbook has it. Wrappers put their own words first, so the script is the last one. */
+/** Returns a script that `withStopAtFirstError` has made, as the playbook has it. */
+export function withoutStrictness(script: string): string {
+  return script.startsWith(STRICT_PREFIX) ? removeInsertions(script.slice(STRICT_PREFIX.length)) : script
+}
+
+const withoutPipeChecks = <Word extends Value>(word: Word): Word =>
+  typeof word === 'string' && word.startsWith(CHECKS_ITS_PIPES) ? (withoutStrictness(word) as Word) : word
+
+/** Returns a command whose scripts are as the playbook has them. Wrappers put their own words first, so a step's is the last one. */
 export function withScriptAsWritten<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   const [shell, flag, script] = argv.slice(-3)
-  if (shell !== 'sh' || flag !== STRICT_FLAG || script === undefined) return argv
+  if (shell !== 'sh' || flag !== STRICT_FLAG || script === undefined) return argv.map(withoutPipeChecks)
   return argv.with(-1, removeInsertionsAround(script) as Word)
 }

@@ -8,6 +8,7 @@ import { createFinding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { Check, Step } from '../../plan/step.ts'
+import { withoutStrictness } from '../../plan/strictScript.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/backupSet.ts'
 import {
@@ -90,7 +91,8 @@ function buildServiceStep(
   const step = buildCaptureStep(target, buildManifestEntry(service, member), command)
   const healthy = [buildHealthyCheck(service, member)]
   const requires = listBackupSourceChecks(service, member, facts)
-  if (stop === '') return { ...step, requires, ...(dump !== undefined && { notes: [dump] }) }
+  if (stop === '')
+    return { ...step, requires, ...(dump !== undefined && { notes: [withoutStrictness(dump)] }) }
   return {
     ...step,
     title: `${step.title}, which is stopped meanwhile`,

@@ -6,7 +6,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/backupSet.ts'
 import { ARCHIVE_TIMEOUT_SECONDS, STOPPED_STALL_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildResticCommand } from '../../products/restic/commands.ts'
-import { findDumpCommands } from '../../products/volumes/databases.ts'
+import { isDumped } from '../../products/volumes/databases.ts'
 import { findDumpingService, type Volume } from '../../products/volumes/declared.ts'
 import {
   listReadyChecks,
@@ -36,7 +36,7 @@ const TEST_FILE = 'store-test.json'
 /** Divides the volumes of one stack, and their services, among the phases of its stop. */
 export function chooseStackStop<Source extends VolumeOnHost>(ofStack: readonly Source[]): StackStop<Source> {
   const copies = ofStack.filter(({ volume }) => volume.decision?.stop)
-  const dumps = ofStack.filter(({ volume }) => findDumpCommands(volume.decision))
+  const dumps = ofStack.filter(({ volume }) => isDumped(volume.decision))
   const dumpingNames = dumps.map(({ volume }) => findDumpingService(volume)?.spec.Name)
   const services = listServicesToStop(copies)
   const servers = services.filter(({ spec }) => dumpingNames.includes(spec.Name))

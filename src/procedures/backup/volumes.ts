@@ -9,7 +9,7 @@ import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../../products/backupSets/backupSet.ts'
 import { copyScript, snapshotScript } from '../../products/volumes/copyScripts.ts'
-import { findDumpCommands, findServer } from '../../products/volumes/databases.ts'
+import { findDumpCommands, findServer, isDumped } from '../../products/volumes/databases.ts'
 import { dumpScript } from '../../products/volumes/dumpScripts.ts'
 import {
   findDumpingService,
@@ -114,7 +114,7 @@ function chooseSource(topology: Topology, facts: Facts, located: Located): Sourc
     const help = '`runbook status FILE` says what to do'
     return createFinding('RB1445', getVolumePlaybookPath(volume), message, help)
   }
-  const isDump = findDumpCommands(volume.decision) !== undefined
+  const isDump = isDumped(volume.decision)
   if (located.is === 'unknown') return refuse('no manager says where it lies')
   if (located.is === 'stranded')
     return refuse(`it lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`)

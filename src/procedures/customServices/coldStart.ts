@@ -4,6 +4,7 @@ import { serviceFact } from '../../os/facts.ts'
 import { NO_UNDO } from '../../os/steps.ts'
 import { factQuery, type Facts } from '../../plan/fact.ts'
 import type { Step, HostName } from '../../plan/step.ts'
+import { withoutStrictness } from '../../plan/strictScript.ts'
 import { buildColdStartOps } from '../../products/customServices/clusterOps.ts'
 import { type CustomService, hasCommand } from '../../products/customServices/declared.ts'
 import { buildHealthyCheck } from '../../products/customServices/facts.ts'
@@ -37,7 +38,10 @@ export function planColdStart(topology: Topology, service: CustomService, facts:
   const step = buildServiceStep(service, first.host, {
     kind: 'service.bootstrap',
     title: `Start ${name} on all members, the one with the newest data first`,
-    notes: [`each is stopped, and measured by: ${position}`, `the first is started by: ${bootstrap}`],
+    notes: [
+      `each is stopped, and measured by: ${position}`,
+      `the first is started by: ${withoutStrictness(bootstrap)}`,
+    ],
     run: buildColdStartOps(service, members),
     goal: members.flatMap(member => [
       buildHealthyCheck(service, member),

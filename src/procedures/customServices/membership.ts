@@ -11,6 +11,7 @@ import { execOp, skipStepIf } from '../../os/steps.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { countNeededMembers, countQuorum } from '../../plan/quorum.ts'
 import type { Op, Step } from '../../plan/step.ts'
+import { withoutStrictness } from '../../plan/strictScript.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildAddAndStartMemberOps, buildRemoveMemberOp } from '../../products/customServices/clusterOps.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
@@ -107,7 +108,7 @@ function buildAddStep(
   return buildServiceStep(service, member.host, {
     kind: 'service.add',
     title: `Add ${member.host} to ${name}`,
-    notes: [`by: ${member.commands['members.add'] ?? 'its settings'}`],
+    notes: [`by: ${withoutStrictness(member.commands['members.add'] ?? 'its settings')}`],
     run: [
       ...buildAddAndStartMemberOps(service, peer, member),
       { await: listChecksThatMemberHasRejoined(service, member, facts), withinSeconds },
@@ -130,7 +131,7 @@ function buildRemoveWipedMemberStep(
   return buildServiceStep(service, member.host, {
     kind: 'service.remove',
     title: `Remove ${member.host}, which has lost its data, from ${service.name}`,
-    notes: [`by: ${peer.commands['members.remove'] ?? ''}`],
+    notes: [`by: ${withoutStrictness(peer.commands['members.remove'] ?? '')}`],
     // Its package may have started the member since the plan.
     ...skipStepIf(buildHealthyCheck(service, member)),
     run: [buildRemoveMemberOp(service, peer, listNameAndAddress(member))],
@@ -153,7 +154,7 @@ function buildRemoveStep(
     id: `service.remove@${peer.host}:${service.name}:${word}`,
     kind: 'service.remove',
     title: `Remove ${host ?? word} from ${service.name}`,
-    ...(command !== undefined && { notes: [`by: ${command}`] }),
+    ...(command !== undefined && { notes: [`by: ${withoutStrictness(command)}`] }),
     run: [
       ...(command === undefined ? [] : [buildRemoveMemberOp(service, peer, [word])]),
       ...units.map(unit => execOp(['systemctl', 'disable', '--now', unit], service.withinSeconds, host)),

@@ -10,6 +10,7 @@ import { digest } from '../../plan/canonical.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Op, Step, StepId } from '../../plan/step.ts'
+import { withoutStrictness } from '../../plan/strictScript.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
@@ -260,7 +261,7 @@ function buildSteps(
     return buildStep(member, {
       kind: 'service.load',
       title: `Restore ${describeDataPart(part)} on ${member.host}`,
-      notes: [...(command === '' ? [] : [`loaded by: ${command}`]), ...notesOnClients],
+      notes: [...(command === '' ? [] : [`loaded by: ${withoutStrictness(command)}`]), ...notesOnClients],
       run: [
         ...(isLive ? [...closePorts(''), ...buildFreshStartOps(service, lead)] : []),
         ...(loadsEach ? [] : [awaitHealth]),

@@ -6,6 +6,7 @@ import { NO_UNDO } from '../../os/steps.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
+import { withoutStrictness } from '../../plan/strictScript.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { listServicesWithRestoreTrial, nameServiceData } from '../../products/customServices/data.ts'
@@ -64,7 +65,7 @@ function buildSteps(
       ...common,
       kind: 'service.trial',
       title: `Test-restore ${describeDataPart(part)} next to the live one`,
-      notes: [`started by: ${trial}`, `loaded by: ${load}`],
+      notes: [`started by: ${withoutStrictness(trial)}`, `loaded by: ${withoutStrictness(load)}`],
       run: [
         buildServiceRestoreTrialOp('prepare', service, member, scratch, megabytes),
         buildFetchDataOp(source, part, `${scratch}/tmp/dump`),

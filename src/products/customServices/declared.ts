@@ -13,8 +13,23 @@ import { expandLoops, selectExpressionLanguage } from '../../steps/language/loop
 import { getFactCelTypes, resolveHostFacts } from '../../steps/language/playbookFacts.ts'
 import { createValueReader } from '../../steps/language/reader.ts'
 import type { Scope } from '../../steps/language/scope.ts'
+import { createUncheckedPipesError, withStopAtFirstError } from '../../steps/language/stopAtFirstError.ts'
 import { type Machine, nameServiceRole } from '../../plan/machine.ts'
 
+/** These stop at their first error. The others only read, and keep the shell's usual meaning. */
+const STRICT_COMMANDS: ReadonlySet<string> = new Set<ServiceCommand>([
+  'handOver',
+  'bootstrap',
+  'members.add',
+  'members.remove',
+  'client.write',
+  'data.dump',
+  'data.load',
+  'data.reset',
+  'data.trial',
+])
+
+/** `commands` has the scripts as they run. `withoutStrictness` gives them as they were written. */
 export interface ServiceMember extends Pick<CustomServiceSpec, 'commands'> {
   readonly host: HostName
   readonly address: string
@@ -72,10 +87,14 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
         )
         return []
       }
+      const reportOnce = (error: StepError): void => {
+        const finding = reportExpressionError(spec, error)
+        if (!findings.some(({ path }) => path.join() === finding.path.join())) findings.push(finding)
+      }
       try {
         return groupMembers(
           spec,
-          scopes.map(scope => evaluateMember(spec, scope, language)),
+          scopes.map(scope => evaluateMember(spec, scope, language, reportOnce)),
           evaluateOtherHosts(spec, scopes, language),
         )
       } catch (error) {
@@ -127,12 +146,19 @@ function evaluateMember(
   { commands, env }: CustomServiceSpec,
   scope: Scope,
   language: ExpressionLanguage,
+  report?: (error: StepError) => void,
 ): ServiceMember {
   const evaluate = createValueReader(selectExpressionLanguage(scope, language), scope)
+  const evaluateCommand = (text: string, key: string): string => {
+    const path = key.split('.')
+    const script = evaluate.text(text, path)
+    if (!STRICT_COMMANDS.has(key)) return script
+    return withStopAtFirstError(script, problem => report?.(createUncheckedPipesError(problem, path)))
+  }
   return {
     host: scope.host.name,
     address: scope.host.address,
-    commands: mapValues(commands, (text, key) => evaluate.text(text, key.split('.'))),
+    commands: mapValues(commands, evaluateCommand),
     env: mapValues(env, (text, name) => evaluate.value(text, ['env', name])),
   }
 }

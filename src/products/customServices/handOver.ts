@@ -1,6 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Command, Op } from '../../plan/step.ts'
+import { withoutStrictness } from '../../plan/strictScript.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
 import { COMMAND_TIMEOUT_SECONDS, describeServiceForSimulator } from './facts.ts'
 
@@ -22,5 +23,6 @@ export function buildHandOverOps(service: CustomService, { commands, env }: Serv
 /** Returns the user's command in an operation that hands over, and undefined for any other operation. */
 export function readHandOverCommand(op: Op): Command | undefined {
   const [, , , scriptName, command = ''] = 'exec' in op ? op.exec.argv : []
-  return scriptName === HAND_OVER_SCRIPT_NAME ? { argv: ['sh', '-c', command] } : undefined
+  if (scriptName !== HAND_OVER_SCRIPT_NAME || typeof command !== 'string') return undefined
+  return { argv: ['sh', '-c', withoutStrictness(command)] }
 }

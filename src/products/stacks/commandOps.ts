@@ -2,6 +2,7 @@
 import { isObject } from '../../plan/check.ts'
 import type { Op } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
+import { withStopAtFirstError } from '../../steps/language/stopAtFirstError.ts'
 import type { StackService } from './compose/readStack.ts'
 import type { WrittenService } from './compose/service.ts'
 import { type DeclaredStack, getComposeFolder } from './declared.ts'
@@ -48,7 +49,8 @@ function turnIntoOneOffJob(json: string, path: string, { service, command }: Rel
   if (!written) return json
   const { ports, labels, healthcheck, logging, command: _, entrypoint, networks, deploy, ...others } = written
   const isShellLine = typeof command === 'string'
-  const words = (isShellLine ? ['sh', '-c', command] : command).map(word => word.replaceAll('$', '$$$$'))
+  const argv = isShellLine ? ['sh', '-c', withStopAtFirstError(command)] : command
+  const words = argv.map(word => word.replaceAll('$', '$$$$'))
   const isMainFile = path === service.imageAt.file
   // No client may reach the copy: it has no port, no alias in a network, and no label that a proxy could read.
   const copy = {

@@ -2,6 +2,7 @@
 // github.com/docker-library/{postgres,mysql,redis,mongo}, github.com/MariaDB/mariadb-docker and github.com/valkey-io/valkey-container.
 import { embedScript } from '../../embed/script.ts'
 import type { DatabaseName, VolumeDecision } from '../../playbook/stacks.ts'
+import { withStopAtFirstError } from '../../steps/language/stopAtFirstError.ts'
 import { type Account, listMysqlAccounts, MONGODB_ACCOUNT, POSTGRESQL_ACCOUNT } from './accounts.ts'
 import { isDatabaseServer } from './declared.ts'
 
@@ -187,6 +188,9 @@ export const SERVERS: Record<Exclude<DatabaseName, 'sqlite'>, Server> = {
 export const findServer = (database: DatabaseName | undefined): Server | undefined =>
   isDatabaseServer(database) ? SERVERS[database] : undefined
 
+export const isDumped = (decision: VolumeDecision | undefined): boolean =>
+  isDatabaseServer(decision?.database) || decision?.dump !== undefined
+
 /** Returns the commands of a known server, or else the decision's own. Undefined if the volume is not dumped. */
 export function findDumpCommands(decision: VolumeDecision | undefined): DumpCommands | undefined {
   const { database, dump, load = '', count } = decision ?? {}
@@ -194,5 +198,6 @@ export function findDumpCommands(decision: VolumeDecision | undefined): DumpComm
     return { ...SERVERS[database].commands, ...(count !== undefined && { count }) }
   if (dump === undefined) return undefined
   const unit = count ? 'rows' : 'bytes'
-  return { dump, load, count: count ?? '', unit, ready: '', check: '', inventory: '' }
+  const scripts = { dump: withStopAtFirstError(dump), load: withStopAtFirstError(load) }
+  return { ...scripts, count: count ?? '', unit, ready: '', check: '', inventory: '' }
 }

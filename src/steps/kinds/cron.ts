@@ -4,7 +4,8 @@ import { stringOrEmpty, getProperty } from '../../os/text.ts'
 import { type Fact, lookUpAnswer, factQuery } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { CronSpec } from '../../playbook/steps.ts'
-import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { invalidKeys, invalidValue, type KeyPath, StepError } from '../errors.ts'
+import { createUncheckedPipesError, withStopAtFirstError } from '../language/stopAtFirstError.ts'
 import type { ForecastContext, Caveat } from './caveat.ts'
 import { draftFileRemoval, draftWorldReadableFile, readAccountName } from './paths.ts'
 import { QUICK_STEP_TIMING, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
@@ -83,6 +84,21 @@ function escapePercent(command: string): string {
   return command.replaceAll(/\\.|%/g, match => (match === '%' ? String.raw`\%` : match))
 }
 
+/** Matches a line in which something may run after an error. Any other line is left as it is, since cron ignores exit codes. */
+export const MAY_GO_ON_AFTER_ERROR = /;|(?<!\|)\|(?!\|).*(?:&&|\|\|)/
+
+function withStopIfNeeded(command: string, read: HostContext['read'], keyPath: KeyPath): string {
+  if (!MAY_GO_ON_AFTER_ERROR.test(command)) return command
+  const strict = withStopAtFirstError(command, problem =>
+    read.report(createUncheckedPipesError(problem, keyPath)),
+  )
+  if (Buffer.byteLength(escapePercent(strict)) <= MAX_COMMAND_BYTES) return strict
+  const message = `the checks that stop this job at its first error do not fit into its line: cron reads at most ${MAX_COMMAND_BYTES} bytes`
+  const help = "put the job into a script that checks for errors, or begin it with 'set +e;'"
+  read.report(new StepError('RB0966', keyPath, message, help))
+  return command
+}
+
 function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
   const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[A-Za-z0-9_-]+$/.test(name))
@@ -112,7 +128,7 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
       'put longer commands into a script',
     )
   const user = readAccountName(read, spec.user, [...keyPath, 'user'])
-  const escaped = escapePercent(command)
+  const escaped = escapePercent(withStopIfNeeded(command, read, [...keyPath, 'command']))
   if (Buffer.byteLength(escaped) > MAX_COMMAND_BYTES)
     throw invalidValue(
       [...keyPath, 'command'],
@@ -156,7 +172,7 @@ function checkCronRuns(
 
 export const cronKind: StepKind<CronSpec> = {
   title: 'Run a command on a schedule with cron',
-  does: 'Writes a cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. A percent sign in the command needs no escaping: both `%` and `\\%` reach the shell as `%`.',
+  does: 'Writes a cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. The job stops at its first error, unless it begins with `set +e;`. A percent sign in the command needs no escaping: both `%` and `\\%` reach the shell as `%`.',
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   facts: [daemonFact],
   draft: draftCronStep,

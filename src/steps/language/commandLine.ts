@@ -1,10 +1,10 @@
 import type { Command, Value } from '../../plan/step.ts'
 import { runAsUser } from '../../plan/wrapped.ts'
 import type { CommandLine, CommandSpec } from '../../playbook/steps.ts'
-import { invalidKeys, type KeyPath, StepError } from '../errors.ts'
+import { invalidKeys, type KeyPath } from '../errors.ts'
 import { readArguments, readScript } from './hostValuesInScripts.ts'
 import type { ValueReader } from './reader.ts'
-import { stopAtFirstError } from './stopAtFirstError.ts'
+import { createUncheckedPipesError, stopAtFirstError } from './stopAtFirstError.ts'
 
 interface Context {
   readonly read: ValueReader
@@ -18,11 +18,8 @@ export function buildCommand(
   keyPath: KeyPath,
   user?: string,
 ): Command {
-  const reportUncheckedPipes = (problem: string): void => {
-    const message = `the pipes of this script cannot be checked for errors: ${problem}`
-    const help = "correct that, or begin the script with a line 'set +e' and check for errors yourself"
-    read.report(new StepError('RB0966', [...keyPath, 'shell'], message, help))
-  }
+  const reportUncheckedPipes = (problem: string): void =>
+    read.report(createUncheckedPipesError(problem, [...keyPath, 'shell']))
   const argv = readArgv(line, read, keyPath, script => stopAtFirstError(script, line, reportUncheckedPipes))
   return { argv: asUser(argv, user), ...(Object.keys(env).length > 0 && { env }) }
 }

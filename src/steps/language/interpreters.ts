@@ -6,6 +6,7 @@ import type { Plan, Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { CONDITION_FACT, COMPUTED_FACT } from './data.ts'
+import { listStackScriptsToParse } from './stackScripts.ts'
 import { listStepEntries, listGroupEntries, listActions } from '../entries.ts'
 import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 
@@ -33,8 +34,10 @@ export async function loadInterpretersForPlaybook(topology: Topology): Promise<v
   const needsLiquid = specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template'))
   const mayCallRegexFunction = /matches|Match/.test(JSON.stringify([steps, vars, hostVars, services]))
   const needsRe2 = mayCallRegexFunction || specs.some(hasEditAction)
+  const hasStackScripts = listStackScriptsToParse(topology.stacks).length > 0
   // An expression may compute a command, and so its script.
-  const needsUnbash = needsCel || services !== undefined || JSON.stringify(steps).includes('"shell"')
+  const needsUnbash =
+    hasStackScripts || needsCel || services !== undefined || /"shell"|"cron"/.test(JSON.stringify(steps))
   await loadInterpreters({ needsCel, needsLiquid, needsRe2, needsUnbash })
 }
 

@@ -7,8 +7,10 @@ import {
   INHERIT_STRICTNESS,
   type SpareDescriptors,
   STRICT_FLAG,
+  STRICT_PREFIX,
 } from '../../plan/strictScript.ts'
 import type { CommandSpec } from '../../playbook/steps.ts'
+import { type KeyPath, StepError } from '../errors.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 
 type Insertion = readonly [position: number, text: string]
@@ -34,6 +36,21 @@ export function stopAtFirstError(
     .toSorted(([a], [b]) => a - b)
     .reduceRight((text, [position, added]) => text.slice(0, position) + added + text.slice(position), script)
   return ['sh', STRICT_FLAG, strict]
+}
+
+/** The same for a script that is handed to a shell as text, such as that of a container. A rule reports pipes that stay unchecked. */
+export function withStopAtFirstError(
+  script: string,
+  reportUncheckedPipes: (problem: string) => void = () => undefined,
+): string {
+  const [, flag, text = ''] = stopAtFirstError(script, {}, reportUncheckedPipes)
+  return flag === STRICT_FLAG ? STRICT_PREFIX + text : text
+}
+
+export function createUncheckedPipesError(problem: string, path: KeyPath): StepError {
+  const message = `the pipes of this script cannot be checked for errors: ${problem}`
+  const help = "correct that, or begin the script with a line 'set +e' and check for errors yourself"
+  return new StepError('RB0966', path, message, help)
 }
 
 const neverStops = (script: string): boolean =>

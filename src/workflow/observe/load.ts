@@ -33,6 +33,7 @@ import type { PlacedFinding } from '../../views/planReport.ts'
 import { checkCustomCertificates } from './certificates.ts'
 import { nameFlagsThatSelectHosts, parseWithoutFlag } from './excludeHosts.ts'
 import { parseOnlyFlag } from './onlyFlag.ts'
+import { listStackScriptsToParse } from '../../steps/language/stackScripts.ts'
 import { moveSingleSteps } from '../../steps/once.ts'
 
 export interface ValidPlaybook {
@@ -240,7 +241,7 @@ async function redirectInheritedClients(
   return (await import('./originals.ts')).redirectClientsOfEnvironment(path, topology, set)
 }
 
-/** Loads and validates a playbook. The slow-loading template engines are imported only if it has custom steps. */
+/** Loads and validates a playbook. The slow-loading template engines are imported only if it has custom steps or scripts. */
 export async function loadWithAllRules(
   read: (rules: Rules) => LoadedPlaybook,
   { checkFiles = () => [], toleratesRisks }: { checkFiles?: Rules; toleratesRisks?: true | undefined } = {},
@@ -254,17 +255,20 @@ export async function loadWithAllRules(
     loadedTopology = topology
     return check(topology)
   })
-  if (!loadedTopology?.steps?.length && !loadedTopology?.services) return loaded
-  const [{ loadInterpretersForPlaybook }, { products }] = await Promise.all([
+  if (!loadedTopology) return loaded
+  const { steps, services, stacks } = loadedTopology
+  if (!steps?.length && !services && listStackScriptsToParse(stacks).length === 0) return loaded
+  const [{ loadInterpretersForPlaybook }, { products }, { checkStackScripts }] = await Promise.all([
     import('../../steps/language/interpreters.ts'),
     import('../../procedures/catalog/products.ts'),
+    import('../../products/stacks/scriptRules.ts'),
   ])
   await loadInterpretersForPlaybook(loadedTopology)
   const customStepProducts = products.filter(product => product.place ?? product.followsCustomSteps)
   return loaded.recheckWithRules(topology =>
-    check(
-      topology,
-      customStepProducts.flatMap(product => product.rules(topology)),
-    ),
+    check(topology, [
+      ...customStepProducts.flatMap(product => product.rules(topology)),
+      ...checkStackScripts(topology),
+    ]),
   )
 }

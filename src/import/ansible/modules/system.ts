@@ -1,3 +1,4 @@
+import { MAY_GO_ON_AFTER_ERROR } from '../../../steps/kinds/cron.ts'
 import { editAroundExpressions, fromPlaybookValue } from '../celValue.ts'
 import {
   type ConvertedStep,
@@ -106,7 +107,9 @@ const convertCron: ModuleConverter = (args, task) => {
   if (task.scope.mayMatch(job, /(?<!\\)%/))
     throw new UnsupportedError("a '%' in the job, which ends the line there")
   const schedule = special === undefined ? fields.join(' ') : `@${special}`
-  const command = editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim())
+  const line = editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim())
+  // In Ansible, a job goes on after an error.
+  const command = task.scope.mayMatch(job, MAY_GO_ON_AFTER_ERROR) ? `set +e; ${line}` : line
   return { cron: { name, schedule, command, ...(user !== 'root' && { user }) } }
 }
 

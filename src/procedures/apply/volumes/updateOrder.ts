@@ -1,7 +1,7 @@
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { findDumpCommands } from '../../../products/volumes/databases.ts'
+import { isDumped } from '../../../products/volumes/databases.ts'
 import {
   findDumpingService,
   getVolumePlaybookPath,
@@ -38,7 +38,7 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
 
 /** SQLite locks its files, so two processes may share them. */
 const isDatabase = (volume: Volume, user: VolumeUser): boolean =>
-  findDumpCommands(volume.decision) !== undefined && findDumpingService(volume) === user
+  isDumped(volume.decision) && findDumpingService(volume) === user
 
 function wouldRestart(topology: Topology, facts: Facts, { stack, key }: VolumeUser): boolean {
   const observation = observeStacks(topology, facts).find(({ spec }) => spec.name === stack.name)

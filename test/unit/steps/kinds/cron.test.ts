@@ -1,5 +1,7 @@
+import { spawnSync } from 'node:child_process'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
+import { showValue } from '../../../../src/plan/show.ts'
 import type { CronSpec } from '../../../../src/playbook/steps.ts'
 import { made, createSetup, step, topologyOf, wrong } from '../toy.ts'
 
@@ -20,6 +22,22 @@ describe('a command at set times', () => {
     expect(made(cron()).run).toEqual([
       { write: '/etc/cron.d/backup', content: '30 3 * * 1-5 root date +\\%F >>/srv/log\n', mode: '0644' },
     ])
+  })
+
+  it.each([
+    ['false; echo on', ''],
+    ['false | cat && echo on', ''],
+    ['yes | head -n 1; echo on', 'y\non\n'],
+    ['set +e; false; echo on', 'on\n'],
+  ])('stops at the first error in %s', (command, output) => {
+    const [op] = made(cron({ command, schedule: '@daily' })).run
+    const line = op && 'write' in op ? showValue(op.content) : ''
+    expect(spawnSync('sh', ['-c', line.replace('@daily root ', '')]).stdout.toString()).toBe(output)
+  })
+
+  it('is refused if the checks of its pipes do not fit into the line', () => {
+    const command = 'a | b && c | d && e | f && g'
+    expect(wrong(cron({ command }))).toEqual([expect.stringMatching(/^RB0966 .* at most 998/)])
   })
 
   it.each([

@@ -1,0 +1,15 @@
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listStackScriptsToParse } from '../../steps/language/stackScripts.ts'
+import { createUncheckedPipesError, withStopAtFirstError } from '../../steps/language/stopAtFirstError.ts'
+
+/** Needs the parser of scripts, which is loaded only after the other rules have run. */
+export function checkStackScripts({ stacks }: Topology): readonly Finding[] {
+  const findings: Finding[] = []
+  for (const { script, path } of listStackScriptsToParse(stacks))
+    withStopAtFirstError(script, problem => {
+      const { code, message, help } = createUncheckedPipesError(problem, path)
+      findings.push(createFinding(code, path, message, help))
+    })
+  return findings
+}

@@ -1,0 +1,18 @@
+import type { StackSpec } from '../../playbook/stacks.ts'
+
+/** Lists the scripts of the stacks that change something, and that may have a pipe or a command substitution. */
+export function listStackScriptsToParse(stacks: readonly StackSpec[] = []) {
+  const scripts = stacks.flatMap(({ name, beforeRelease = {}, volumes = {} }) => [
+    ...Object.entries(beforeRelease).map(([service, script]) => ({
+      path: ['stacks', name, 'beforeRelease', service],
+      script: typeof script === 'string' ? script : '',
+    })),
+    ...Object.entries(volumes).flatMap(([volume, decision]) =>
+      (['dump', 'load'] as const).map(key => ({
+        path: ['stacks', name, 'volumes', volume, key],
+        script: decision[key] ?? '',
+      })),
+    ),
+  ])
+  return scripts.filter(({ script }) => /[|(`]/.test(script))
+}
