@@ -37,7 +37,8 @@ reach 3 'ip netns exec other'
 [ "$before" = "$(ip rule; ip -6 rule)" ] && ! ls /run/runbook-* 2>/dev/null && echo clean
 kill $server`
 
-it('lets only the members reach a port until it is opened, and leaves no rule', async () => {
+it('lets only the members reach a port until it is opened, and leaves no rule', async ({ skip }) => {
+  skip(!canRun, 'this machine has no network namespaces with veth, or lacks iproute2')
   const sh = bench({ systemctl: "tail -n 1 /proc/self/cgroup | cut -d : -f 3 | sed 's,^/$,:,'" })
   onTestFinished(() => sh.done())
   const args = [STORY, '-', getScript('close'), getScript('open'), process.execPath]
