@@ -39,6 +39,15 @@ export const stackRulesDocs = {
     why: 'Docker silently puts nothing in the place of a variable without a value. Neither the environment nor `.env` is read. Values under `variables` are plain texts, also if they look like a reference.',
     fix: 'For a secret, write `secretVariables: { NAME: env:NAME }`. Give another value under `variables`, or as a default in the file: `${NAME:-value}`. For a variable that may be empty, write `${NAME:-}`.',
   },
+  RB1306: {
+    severity: 'error',
+    isRisk: true,
+    acceptable: true,
+    title: 'A port that names one address is published on all',
+    why: 'A swarm ignores the address in a port such as `127.0.0.1:5432:5432`. A database or an admin page that was meant for the host alone is then open to everybody who reaches a node.',
+    fix: 'Delete the port, and let its clients use an overlay network. If everybody may reach it, delete the address. If a firewall in front of the nodes closes the port, you can also accept this code.',
+    sources: ['https://github.com/moby/moby/issues/32299'],
+  },
   RB1323: {
     severity: 'error',
     title: 'A service has more replicas than runbook can read',

@@ -119,11 +119,22 @@ function checkReferredNames(spec: StackSpec, { services }: Stack): readonly Find
   ]
 }
 
-function checkSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {
+function checkSurprises(
+  spec: StackSpec,
+  { ignored, exposedPorts, services, unsetVariables }: Stack,
+): readonly Finding[] {
   const path = ['stacks', spec.name, 'variables']
   const givenValues = Object.values(spec.variables)
   return [
     ...ignored.map(problem => reportInFile('RB1304', spec, problem)),
+    ...exposedPorts.map(problem =>
+      reportInFile(
+        'RB1306',
+        spec,
+        problem,
+        'delete the port, and let its clients use an overlay network; if everybody may reach it, delete the address',
+      ),
+    ),
     ...services.flatMap(service =>
       (service.spec.TaskTemplate.ContainerSpec.Mounts ?? [])
         .filter(({ Source }) => Source?.startsWith(getStackFolder(spec.name)))

@@ -17,6 +17,7 @@ import {
   type WrittenService,
 } from './service.ts'
 import type { ServiceSpec, Texts } from './spec.ts'
+import { namesOneAddress } from './shortSyntax.ts'
 
 export interface StackSource extends ExpansionContext {
   readonly name: string
@@ -69,6 +70,8 @@ export interface Stack {
   readonly networks: readonly (StackObject & { readonly wanted: ApiNetwork })[]
   /** The keys that have no effect in a swarm. */
   readonly ignored: readonly ComposeProblem[]
+  /** The ports that name one address, and that a swarm publishes on all. */
+  readonly exposedPorts: readonly ComposeProblem[]
   /** Variables without a value or a default, which Docker silently replaces with nothing. */
   readonly unsetVariables: readonly string[]
 }
@@ -130,6 +133,7 @@ function readAsClient(source: StackSource, client: number): Reading {
   const [services, unset] = [new Map<string, Service>(), new Set<string>()]
   const scope: Scope = { stack: source.name, client, networks: {}, volumes: {}, secrets: {}, configs: {} }
   const ignored: ComposeProblem[] = []
+  const exposedPorts: ComposeProblem[] = []
   const isIgnored = (key: string): boolean => IGNORED.has(key) || client < (getOwn(IGNORED_BEFORE, key) ?? 0)
   const variablesByService = new Map<unknown, Set<string>>()
   const lookup: Lookup = (name, hasDefault, [section, service]) => {
@@ -164,6 +168,10 @@ function readAsClient(source: StackSource, client: number): Reading {
       for (const [name, written] of Object.entries(file.services ?? {})) {
         const used = Object.fromEntries(Object.entries(written).filter(([key]) => !isIgnored(key)))
         const service = within(['services', name], () => expandService(used, source))
+        for (const port of [getAt(written, ['ports'])].flat().filter(namesOneAddress)) {
+          const message = `service ${name} would publish ${port} on every address of the nodes`
+          exposedPorts.push(toProblem(new Refusal(message, ['services', name, 'ports'])))
+        }
         const earlier = services.get(name)
         services.set(name, earlier === undefined ? service : mergeServices(earlier, service, client))
       }
@@ -222,6 +230,7 @@ function readAsClient(source: StackSource, client: number): Reading {
           wanted: convertNetwork(findDeclared(scope, 'networks', network.key), source.name),
         })),
         ignored,
+        exposedPorts,
         unsetVariables: [...unset].sort(),
       },
     }

@@ -53,6 +53,12 @@ export function parsePorts(text: string): ComposePort[] {
   }))
 }
 
+/** True for a port in the short syntax whose address is not the wildcard. */
+export function namesOneAddress(port: unknown): port is string {
+  const address = typeof port === 'string' ? port.split(':').slice(0, -2).join(':') : ''
+  return !['', '0.0.0.0', '[::]'].includes(address)
+}
+
 function expandRange(text: string): number[] | undefined {
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? []
   const [start, end] = [Number(first), Number(last)]

@@ -32,6 +32,11 @@ it.each([
   ['    mem_limit: 1g', '', 'RB1302 app/compose.yml:5: Compose file contains unsupported options: mem_limit'],
   ['    privileged: true', '', 'RB1304 app/compose.yml:5: a swarm ignores privileged of service web'],
   ['    volumes: [./html:/srv]', '', 'RB1304 app/compose.yml:3: service web mounts a relative path'],
+  [
+    '    ports: ["127.0.0.1:5432:5432"]',
+    '',
+    'RB1306 app/compose.yml:5: service web would publish 127.0.0.1:5432:5432 on every address',
+  ],
   ['    user: $WHO', '', 'RB1305 the variable WHO has no value'],
   ['', 'variables: { A: env:PASSWORD }', "RB1305 A gets the text 'env:PASSWORD'"],
   ['', 'variables: { DB_PASSWORD: file:password }', "RB1305 DB_PASSWORD gets the text 'file:password'"],
