@@ -54,6 +54,8 @@ export function hasCommand({ members }: CustomService, key: ServiceCommand): boo
 interface DeclaredServices {
   readonly services: readonly CustomService[]
   readonly findings: readonly Finding[]
+  /** The services whose members depend on facts, and which are therefore left out. */
+  readonly unguarded?: readonly CustomServiceSpec[]
 }
 
 const servicesBySpecs = new WeakMap<readonly CustomServiceSpec[], DeclaredServices>()
@@ -78,9 +80,11 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
     const language = createLanguageWithFacts(getFactCelTypes(topology), vars, ...Object.values(hostVars))
     const findScopes = createScopeFinder(topology, language)
     const findings: Finding[] = []
+    const unguarded: CustomServiceSpec[] = []
     const services = specs.flatMap(spec => {
       const scopes = findScopes(spec)
       if (scopes === undefined) {
+        unguarded.push(spec)
         const message = `the members of ${spec.name} depend on what the hosts say, so nothing guards the service`
         findings.push(
           createFinding('RB1424', [...getIncludingStepPath(spec), 'uses'], message, "choose them by 'hosts'"),
@@ -102,7 +106,7 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
         return []
       }
     })
-    return { services, findings }
+    return { services, findings, unguarded }
   })
 }
 

@@ -5,9 +5,14 @@ import { getDataFolder } from './data.ts'
 import { hasCommand, type CustomService, readDeclaredServices } from './declared.ts'
 
 export function checkCustomServices(topology: Topology): readonly Finding[] {
-  const { services, findings } = readDeclaredServices(topology)
+  const { services, findings, unguarded = [] } = readDeclaredServices(topology)
+  const leftOut = unguarded.filter(({ data }) => topology.backup && (data?.copy ?? data?.dump) !== undefined)
   return [
     ...findings,
+    ...leftOut.map(({ name, path }) => {
+      const message = `no backup has the data of service ${name}, since its members depend on what the hosts say`
+      return createFinding('RB0526', path, message, "choose them by 'hosts'")
+    }),
     ...services.flatMap(service => [...checkService(service, services), ...checkData(service)]),
   ]
 }

@@ -281,6 +281,15 @@ describe('the declaration', () => {
     expect(text).toContain('kv: at the end 3 members, tolerates 1 failure kv-e4: at the end 1 member')
     expect(text).toContain("$ sh -c 'ask 7'")
     expect(await plan(uses('e1', ', when: machine.cpus > 1'))).toContain('RB1424')
+    const withData = 'services: { kv: { healthy: ask, data: { copy: /var/lib/kv } } }'
+    writeFileSync(
+      join(site.folder, 'kv.steps.yml'),
+      `vars: { port: , size: 1 }\n${withData}\nsteps: ${writeSteps('kv')}`,
+    )
+    const backup = '\nbackup: { to: { directory: backups } }'
+    expect(await plan(uses('e1', ', when: machine.cpus > 1') + backup)).toContain(
+      'no backup has the data of service kv',
+    )
   })
 
   it('is enough for the simulator where no step installs the service', async () => {
