@@ -78,6 +78,11 @@ export const listShareFaults = cacheByPair((topology: Topology, facts: Facts): r
   })
 })
 
+/** True if the member's images are not those of the shared storage, so that no backup may be made through it. */
+export function usesLocalFolder(topology: Topology, facts: Facts, host: HostName): boolean {
+  return listShareFaults(topology, facts).some(fault => fault.host === host && fault.is !== 'hidesFiles')
+}
+
 export function passesHealthCheck({ dtr, registry }: Topology, facts: Facts, host: HostName): boolean {
   const replica = dtr?.replicas.find(one => one.host === host)
   if (replica) return lookUpAnswer(dtrPingQuery(replica), facts)?.healthy === true

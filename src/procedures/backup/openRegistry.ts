@@ -1,4 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { usesLocalFolder } from '../../diagnosis/lostShare.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty } from '../../os/text.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -72,7 +73,10 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   if (!spec || spec.mirrorOf || !images) return undefined
   const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts)
   const endpointOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts) ?? undefined
-  const writable = spec.hosts.filter(member => stateOf(member)?.serves && !stateOf(member)?.readOnly)
+  const writable = spec.hosts.filter(
+    member =>
+      stateOf(member)?.serves && !stateOf(member)?.readOnly && !usesLocalFolder(topology, facts, member),
+  )
   // Only a member whose mount was read tells which export the set is made of.
   const isStorageKnown = (host: HostName) =>
     storage.kind !== 'nfs' || lookUpAnswer(sharedMountQuery(host), facts) !== undefined

@@ -1,5 +1,6 @@
 import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { usesLocalFolder } from '../../diagnosis/lostShare.ts'
 import { reportsNoSwarm, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { listRemovedManagersWithOldState } from '../../diagnosis/outdatedManagers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
@@ -240,7 +241,9 @@ function pickDtrReplicaForBackup(topology: Topology, facts: Facts): BackupContex
   const findMember = ({ id }: ReplicaSpec) => members.find(member => member.id === id)
   const replica =
     replicas.find(spec => spec.host === replicaHost) ??
-    replicas.find(spec => findMember(spec)?.state === 'healthy') ??
+    replicas.find(
+      spec => findMember(spec)?.state === 'healthy' && !usesLocalFolder(topology, facts, spec.host),
+    ) ??
     replicas[0]
   if (!replica) return undefined
   const replicaVersion = findMember(replica)?.version ?? ''

@@ -55,7 +55,14 @@ export function productsForBackup(
     if (name === 'loadBalancer')
       return { ...withoutSteps, listPlanningQueries: topology => product.listPlanningQueries(topology) }
     if (name === 'storage')
-      return { ...withoutSteps, listPlanningQueries: listShareQueries, findings: checkServingMembersUseShare }
+      return {
+        ...withoutSteps,
+        listPlanningQueries: listShareQueries,
+        findings(topology, facts) {
+          const { dtrSource, openRegistry } = createBackupContext(topology, facts, backupName) ?? {}
+          return checkServingMembersUseShare(topology, facts, dtrSource?.replica.host ?? openRegistry?.host)
+        },
+      }
     if (name === 'stacks')
       return {
         ...withoutSteps,

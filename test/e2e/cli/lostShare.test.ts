@@ -57,6 +57,25 @@ it.each(['d1', 'd3'])(
   },
 )
 
+it('backs DTR up through a replica with the share, and refuses to do so through the one without', async () => {
+  const site = await installOnPath()
+  const section = 'backup: { to: { directory: backups }, images: { copy: true } }\n'
+  editPlaybook(site, /$/, `${section}accept: [{ code: RB0523, reason: test data }]\n`)
+  unmountShare(site.simulation, 'd1')
+  const listStores = pushThrough(site, 'd1')
+  const backUp = 'runbook backup create dtr-ha.yml --yes'
+  const { code, text } = await site.type(backUp)
+  expect([code, text]).toEqual([21, expect.stringContaining('risk[RB1075]')])
+  editPlaybook(site, /^backup: \{/m, 'backup: { replica: d1,')
+  const refused = await site.type(backUp)
+  expect(refused.code, refused.text).toBe(12)
+  await site.sleep(60_000)
+  await succeed(site, REPAIR)
+  expect(listStores()).toEqual([SHARE])
+  await succeed(site, backUp)
+  await succeed(site, STATUS)
+})
+
 it('leaves a replica out of the pool until a person has mounted its share', async () => {
   const site = await installOnPath()
   unmountShare(site.simulation, 'd3')
@@ -145,7 +164,9 @@ it('brings a member of the open-source registry back to its export', async () =>
     /^registry-ha: DOWN. Clients that reach r1 cannot pull from \S+ r1 \S+ does not have the shared storage/,
   )
   const backUp = 'runbook backup create registry-ha.yml --yes'
-  expect((await site.type(backUp)).text).toContain('RB1075')
+  const { code, text } = await site.type(`${backUp} --backup meanwhile --verbose`)
+  expect([code, text]).toEqual([21, expect.stringMatching(/on r2.*risk\[RB1075\]/)])
+  await site.sleep(60_000)
   await succeed(site, 'runbook repair registry-ha.yml --yes')
   await succeed(site, backUp)
   expect(getSimulatedStore(site.simulation, 'nfs://198.51.100.40/export/registry').files['team/app:1']).toBe(

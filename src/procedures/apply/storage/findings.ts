@@ -2,6 +2,7 @@ import { describeShareFault, listShareFaults, type ShareFault } from '../../../d
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { SHARE_MISSING } from '../../../findings/openRegistry.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { storageMarkersQuery, storageToolsQuery } from '../../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../../../products/storage/target.ts'
@@ -15,11 +16,18 @@ export function checkSharedStorage(topology: Topology, facts: Facts): readonly F
   ]
 }
 
-/** A backup may read the images through any member that serves, and would take its local folder for the registry. */
-export function checkServingMembersUseShare(topology: Topology, facts: Facts): readonly Finding[] {
+/** A backup through such a member would take its local folder for the registry. Through another, it lacks only what was pushed there. */
+export function checkServingMembersUseShare(
+  topology: Topology,
+  facts: Facts,
+  sourceOfBackup: HostName | undefined,
+): readonly Finding[] {
   return listShareFaults(topology, facts)
     .filter(fault => fault.servesLocalFolder)
-    .map(reportShareFault)
+    .map(fault => ({
+      ...reportShareFault(fault),
+      ...(fault.host !== sourceOfBackup && ({ severity: 'warning', isRisk: true } as const)),
+    }))
 }
 
 function reportShareFault(fault: ShareFault): Finding {
