@@ -36,7 +36,7 @@ const storageName = matching(/^(?!nfs:)|^nfs:\/\/\w[\w.-]*\/[\w./-]*$/)
 const constraint = matching(/^\s*[A-Za-z_][\w.-]+\s*[=!]=(?!\s*$)[\w\s:.*()?+[\]\\^$|/-]+$/)
 const taskTemplate = object({}, { Placement: object({}, { Constraints: listOf(constraint) }) })
 
-const marks = listOf(object({ part: text, file: text, why: text }, { hasShrunk: boolean }))
+const marks = listOf(object({ part: text, file: text, why: text }, { hasShrunk: boolean, caveat: text }))
 const time = matching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/)
 const takeover = object({ cluster: text, at: time, set: text, successor: text, replaced: listOf(text) })
 const trials = mapOf(object({ at: text, seconds: number }, { failure: text, warning: text }))

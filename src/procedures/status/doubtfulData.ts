@@ -1,12 +1,14 @@
 // Backups that may not bring a database back, and restores that have not.
-import { asRiskUnlessAccepted } from '../../compile/accept.ts'
+import { asRiskUnlessAccepted, isAccepted } from '../../compile/accept.ts'
 import { listBackupCaveats, listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getFindingDoc } from '../../findings/registry.ts'
 import { COPY_DIFFERS, DATABASE_CHANGED, DUMP_LACKS, UNCHECKED_PIPE } from '../../findings/volumes.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { Caveat } from '../../products/backupSets/assessment.ts'
+import type { Caveat, Mark } from '../../products/backupSets/assessment.ts'
 
 const DOUBTS = [
   { code: DATABASE_CHANGED, doubt: 'has a database that changed during the copy' },
@@ -24,6 +26,24 @@ export function checkCaveats(topology: Topology, caveats: readonly Caveat[]): re
       )
       .map(finding => asRiskUnlessAccepted(topology, finding)),
   )
+}
+
+/** Marks the doubtful copies of a new backup set, so that a restore prefers an older one. Without a better copy, nothing is marked. */
+export function listMarksOfDoubts(
+  topology: Topology,
+  { set: backupSet, data }: ListedBackup,
+  olderBackups: readonly ListedBackup[],
+): readonly Mark[] {
+  const olderCopies = olderBackups
+    .filter(older => older.missing.length === 0 && isBackupOf(backupSet, older.set, 'name'))
+    .flatMap(older => older.data)
+  return data.flatMap(({ name: part, file, warnings = [] }) => {
+    const hasBetterCopy = (code: string): boolean =>
+      olderCopies.some(copy => copy.name === part && !copy.doubt && !copy.warnings?.includes(code))
+    return DOUBTS.filter(({ code }) => warnings.includes(code))
+      .filter(({ code }) => !isAccepted(topology, code) && hasBetterCopy(code))
+      .map(({ code, doubt }) => ({ part, file, why: `its copy of ${part} ${doubt} (${code})`, caveat: code }))
+  })
 }
 
 export function checkDataIsWhole(topology: Topology, facts: Facts): readonly Finding[] {

@@ -29,6 +29,8 @@ export type Mark = {
   readonly why: string
   /** True if the data has shrunk. Only a person knows whether that was meant. */
   readonly hasShrunk?: true
+  /** The code of a warning that makes this copy doubtful. The live data is not lost then. */
+  readonly caveat?: string
 }
 
 /** The verdict on a backup set's inventory: how many tags could be pulled, and whether any were lost. */

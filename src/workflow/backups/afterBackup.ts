@@ -173,23 +173,39 @@ async function assessNewBackups(
         imageLoss === undefined ? undefined : { ...continueOrBeginLoss(imageLoss), markedSet: name }
       await writeImageLossRecord(topology, knownLoss.facts, { loss }, connection, io)
     }
-    if (isNewest && marks)
-      await recordBackupFlawsOnHosts(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
+    const losses = marks?.filter(mark => mark.caveat === undefined)
+    if (isNewest && losses)
+      await recordBackupFlawsOnHosts(
+        topology,
+        name,
+        { marks: losses, caveats: listCaveats(data) },
+        connection,
+        io,
+      )
     await saveAssessment(store, name, assessment)
-    if (reason !== undefined) io.err(formatLossWarning(name, reason, isMarkedForData === true))
+    const caveat = isMarkedForData && losses?.length === 0 ? marks?.[0]?.caveat : undefined
+    if (reason !== undefined) io.err(formatLossWarning(name, reason, isMarkedForData === true, caveat))
   }
   return backupSets
 }
 
 /** Team mode reads the first line, to tell of a scheduled backup that is marked. */
-export function formatLossWarning(backupName: string, reason: string, lacksAppData: boolean): string {
-  const [code, subject, loss] = lacksAppData
+export function formatLossWarning(
+  backupName: string,
+  reason: string,
+  lacksAppData: boolean,
+  caveat?: string,
+): string {
+  const [lossCode, subject, loss] = lacksAppData
     ? [DATA_LOST, 'data', 'the loss']
     : [IMAGES_LOST, 'images', 'that they are gone']
+  const [code, way] = caveat
+    ? [caveat, 'get a whole backup']
+    : [lossCode, `bring the ${subject} back, or to accept ${loss}`]
   return (
     `warning[${code}] backup ${backupName} is marked, because ${sanitizeOutput(reason)}\n` +
     `  \`restore\` uses it only with --backup, and it replaces no older backup\n` +
-    `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${loss}\n`
+    `  = help: \`runbook explain ${code}\` shows how to ${way}\n`
   )
 }
 

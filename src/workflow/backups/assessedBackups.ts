@@ -5,6 +5,7 @@ import { listMarks } from '../../diagnosis/soundBackups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listDataItems } from '../../procedures/catalog/endpoints.ts'
+import { listMarksOfDoubts } from '../../procedures/status/doubtfulData.ts'
 import {
   ASSESSMENT_FILE,
   assessInventory,
@@ -90,7 +91,8 @@ function markLostAppData(
   const declaredParts = listDataItems(topology).flatMap(({ name, isDataPart }) => (isDataPart ? name : []))
   const found = listMarks(summary, olderBackups, declaredParts)
   if (data.length === 0 && found.length === 0) return summary
-  const marks = isAccepted(topology, DATA_LOST) ? [] : found
+  const losses = isAccepted(topology, DATA_LOST) ? [] : found
+  const marks = [...losses, ...listMarksOfDoubts(topology, summary, olderBackups)]
   const isMarkedForData = assessment?.marked === undefined && marks.length > 0
   const marked = marks.map(({ why }) => why).join('; ')
   return {

@@ -46,9 +46,15 @@ it.each([
   const { site, warning } = await openShop(script)
   const hasOlder = () => existsSync(join(site.folder, 'backups/whole/set.json'))
   warning.text = `warning[${code}] something`
+  await site.sleep(60_000)
   const backup = await site.type(`${BACK_UP} doubtful`)
   expect([backup.code, backup.text, hasOlder()]).toEqual([21, expect.stringContaining(`risk[${code}]`), true])
   expect((await site.type(STATUS)).text).toMatch(new RegExp(`AT RISK.*${code}`))
+  expect((await site.type('runbook backup list volumes.yml')).text).toMatch(new RegExp(`marked: .*${code}`))
+  const volume = script === 'dump' ? 'orders' : 'uploads'
+  expect((await succeed(site, `runbook restore volumes.yml --volume ${volume} --dry-run`)).text).toMatch(
+    /^Restore of backup whole.*the newer backup doubtful is used only with --backup/,
+  )
   await succeed(site, 'runbook apply volumes.yml --yes')
   accept(site, code)
   await succeed(site, STATUS)
