@@ -21,8 +21,11 @@ export function warnOfAnonymousData({ stack, service, path, host }: AnonymousDat
 
 /** A plan for stacks alone asks no worker. */
 export function listAnonymousQueries(topology: Topology): readonly FactRef[] {
-  if (!topology.stacks?.length || topology.only?.stacks) return []
-  return listNodeHosts(topology).map(host => anonymousQuery(topology, host))
+  const { stacks, only } = topology
+  if (!stacks?.length) return []
+  return listNodeHosts(topology)
+    .filter(host => !only?.stacks || only.hosts.includes(host))
+    .map(host => anonymousQuery(topology, host))
 }
 
 /** @param restartedHost the host whose engine the plan restarts */

@@ -838,12 +838,16 @@ it('is at risk after a restore whose count has failed, until a backup has measur
 })
 
 describe('data outside of its volume', () => {
-  /** Lets w1 report an anonymous volume of the database, and lists the volume scripts that change a host. */
-  async function openShopWithAnonymousVolume(path: string, hasAppeared = () => true): Promise<string[]> {
+  /** Lets a node report an anonymous volume of the database, and lists the volume scripts that change a host. */
+  async function openShopWithAnonymousVolume(
+    path: string,
+    hasAppeared = () => true,
+    node = 'w1',
+  ): Promise<string[]> {
     const scripts: string[] = []
     await openShop(
       wrapSessions((session, host) => {
-        const isAsked = (name: unknown) => name === 'runbook-volume-anonymous' && host.name === 'w1'
+        const isAsked = (name: unknown) => name === 'runbook-volume-anonymous' && host.name === node
         return {
           probe: async (lines, options) =>
             (await session.probe(lines, options)).map((answer, i) =>
@@ -887,6 +891,13 @@ describe('data outside of its volume', () => {
     const copy = newVolume(site.simulation.clockMs)
     readEngineState(site.simulation, 'w1').volumes['shop_moved'] = { ...copy, files: { row: 'tea' } }
     await succeed('plan FILE')
+  })
+
+  it('on a manager also refuses a release with --only', async () => {
+    await openShopWithAnonymousVolume('/pg', undefined, 'm1')
+    editFile(site, COMPOSE, 'postgres:17', 'postgres:17.1')
+    const { code, text } = await run('apply FILE --only shop --yes')
+    expect([code, text]).toEqual([12, expect.stringMatching(/RB1450.*replaces that task/)])
   })
 
   it('keeps a restore or a copy from stopping its service, and is set aside first if that is accepted', async () => {

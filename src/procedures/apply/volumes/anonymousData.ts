@@ -27,7 +27,10 @@ function wouldLoseData(topology: Topology, facts: Facts, { service, path, host }
   const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts))
   const { closed } = nodes?.find(({ name }) => name === host) ?? {}
   const isEmptied = closed === 'is drained' || closed === 'is removed'
-  const isUpgraded = topology.docker.install && findOutdatedEngineHosts(topology, facts).includes(host)
+  const isUpgraded =
+    topology.docker.install &&
+    !topology.only?.stacks &&
+    findOutdatedEngineHosts(topology, facts).includes(host)
   if (isEmptied || isUpgraded) return true
   if (!difference?.changes.length || difference.restarts === false) return false
   const mount = declaredSpec.TaskTemplate.ContainerSpec.Mounts?.find(({ Target }) => Target === path)
