@@ -609,7 +609,9 @@ describe('settings that differ', () => {
     const { observation, steps } = await will(topology, old)
     const isKept = version === '2.6.4'
     expect(steps.filter(step => step.id.endsWith(':mount'))).toHaveLength(isKept ? 3 : 0)
-    expect(observation.findings.filter(({ code }) => code === 'RB0899')).toHaveLength(isKept ? 0 : 1)
+    expect(observation.findings.filter(({ code }) => code === 'RB0899')).toMatchObject(
+      isKept ? [] : [{ severity: 'error' }],
+    )
   })
 
   it('never switches storage with a version that would erase the tags', () => {
