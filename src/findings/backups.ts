@@ -18,7 +18,7 @@ export const backupsDocs = {
     means: 'undeclaredVolume',
     title: 'No backup has a volume of a service that was made by hand',
     why: 'A service of the swarm mounts a volume or a writable folder, and no stack of the playbook has that service. runbook backs up only the volumes that the playbook lists, so this one would be lost with its node.',
-    fix: "Declare the service's Compose file under `stacks`, and give the volume a decision. If its data is kept elsewhere or may be lost, accept this code for that `volume`.",
+    fix: "Declare the service's Compose file under `stacks`, and give the volume a decision. If its data is kept elsewhere or may be lost, accept this code for that `volume`. `runbook apply FILE --prune` removes a stack that has left the playbook.",
   },
   RB0572: {
     severity: 'error',
@@ -33,7 +33,7 @@ export const backupsDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'The backup could not be seen in its store',
-    why: 'The hosts remember each backup, but only the store can show that it still exists. So `status` looks there, and says AT RISK if it cannot read the store, or if a folder on this machine lacks the backup.',
+    why: 'The hosts remember each backup, but only the store can show that it still exists. So `status` looks there, and says AT RISK if it cannot read the store, if it lacks the keys to it, or if a folder on this machine lacks the backup.',
     fix: 'Make the store readable here, or make a new backup. If `status` runs on a machine that does not have the folder, or may not read the store, accept this code, and schedule `runbook backup verify FILE` where the backups are made.',
   },
   RB0539: {

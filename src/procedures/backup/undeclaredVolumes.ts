@@ -27,15 +27,19 @@ export function checkUndeclaredVolumes(topology: Topology, facts: Facts): readon
   )
   const declared = listVolumes(topology).map(({ name }) => name)
   const users = new Map(
-    services.flatMap(({ name, mounts = [] }) =>
-      mounts.filter(mayHoldData).map(mount => [nameMount(mount), name]),
+    services.flatMap(service =>
+      (service.mounts ?? []).filter(mayHoldData).map(mount => [nameMount(mount), service] as const),
     ),
   )
   return [...users]
     .filter(([volume]) => !declared.includes(volume))
-    .map(([volume, service]) => {
+    .map(([volume, { name: service, stack }]) => {
       const message = `no backup has volume ${volume} of service ${service}, which the playbook does not declare`
-      const help = `declare the service under 'stacks', with a decision for that volume; or add '{ code: RB0527, volume: ${volume}, reason: WHY }' under 'accept'`
+      const ofFormerStack =
+        stack === ''
+          ? ''
+          : `. If the playbook once had stack ${stack}, \`runbook apply FILE --prune\` removes it`
+      const help = `declare the service under 'stacks', with a decision for that volume; or add '{ code: RB0527, volume: ${volume}, reason: WHY }' under 'accept'${ofFormerStack}`
       return { ...createFinding('RB0527', ['backup'], message, help), data: { volume, host } }
     })
 }

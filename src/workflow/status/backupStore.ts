@@ -72,7 +72,18 @@ export async function checkStore(
     return { facts, unseen: `${address.host} does not answer` }
   const { age: _needsNoKey, ...place } = address
   const references = listSecretReferences(place)
-  if (references.some(one => one.startsWith('prompt:'))) return { facts, unseen: 'its key has to be typed' }
+  const asRisk = (unseen: string, message: string, help: string | undefined): StoreCheck => {
+    const finding = createFinding(STORE_UNSEEN, ['backup', 'to'], message, help)
+    const risk = !isAccepted(topology, STORE_UNSEEN) && { risk: { ...finding, isRisk: true } as const }
+    return { facts, unseen, ...risk }
+  }
+  const lacksKeys = (why: string): StoreCheck =>
+    asRisk(
+      why,
+      `the backup store was not checked, because ${why}`,
+      `give \`status\` keys that can read the store, or accept ${STORE_UNSEEN}`,
+    )
+  if (references.some(one => one.startsWith('prompt:'))) return lacksKeys('its key has to be typed')
   try {
     const { folder } = playbook
     const secret = await fetchAndMaskSecrets(references, { env: io.env, folder })
@@ -83,13 +94,11 @@ export async function checkStore(
     const check = findFirstSoundBackup(topology, facts, store, place)
     return await ('s3' in place ? withinBucketTimeout(check) : check)
   } catch (error) {
-    if (error instanceof MissingSecret) return { facts, unseen: 'its keys are not set here' }
+    if (error instanceof MissingSecret) return lacksKeys('its keys are not set here')
     if (error instanceof Unreachable) return { facts, unseen: `${error.host} does not answer` }
     if (!(error instanceof StoreError)) throw error
     const message = `the backup store cannot be read: ${sanitizeOutput(error.message)}`
-    const finding = createFinding(STORE_UNSEEN, ['backup', 'to'], message, error.help)
-    const risk = !isAccepted(topology, STORE_UNSEEN) && { risk: { ...finding, isRisk: true } as const }
-    return { facts, unseen: 'it cannot be read', ...risk }
+    return asRisk('it cannot be read', message, error.help)
   }
 }
 

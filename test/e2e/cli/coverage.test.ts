@@ -44,7 +44,14 @@ describe('data that no backup covers', () => {
   it('is an error for a volume that only the hosts know, until it is accepted', async () => {
     const site = await installForTest('volumes')
     editPlaybook(site, /^stacks:[^]*/m, '')
-    await expectExit(site, 'apply FILE --yes', exits.refused, 'RB0527', 'volume shop_orders of service')
+    await expectExit(
+      site,
+      'apply FILE --yes',
+      exits.refused,
+      'RB0527',
+      'volume shop_orders of service',
+      'once had stack shop',
+    )
     await expectExit(site, 'backup create FILE --yes', exits.atRisk, 'risk[RB0527]')
     await expectExit(site, 'status FILE', exits.unsteady, 'AT RISK', 'RB0527')
     const accept = (volume: string) => `  - { code: RB0527, volume: ${volume}, reason: only a cache }\n`
@@ -85,6 +92,16 @@ describe('status looks in the store', () => {
       'next: runbook backup create',
     )
     editPlaybook(site, /$/, 'accept: [{ code: RB0579, reason: another machine makes the backups }]\n')
+    await expectExit(site, 'status FILE', exits.ok, 'NOT SEEN in the store')
+  })
+
+  it('and is not ok without the keys of its bucket', async () => {
+    const site = await backUp()
+    const bucket =
+      "{ s3: { endpoint: 'https://s3.example.com', region: r, bucket: backups, accessKey: env:UNSET_KEY, secretKey: env:UNSET_SECRET } }"
+    editPlaybook(site, '{ directory: backups }', bucket)
+    await expectExit(site, 'status FILE', exits.unsteady, 'AT RISK', 'RB0579', 'its keys are not set here')
+    editPlaybook(site, /$/, 'accept: [{ code: RB0579, reason: the monitor has no keys }]\n')
     await expectExit(site, 'status FILE', exits.ok, 'NOT SEEN in the store')
   })
 
