@@ -220,6 +220,7 @@ const runOrigin = object(
   { format: oneOf('runbook.run/1') },
   {
     ...{ tool: version, winds: listOf(word), mayFail: number, set: listOf(text), by: planCommand },
+    approvalBranches: listOf(text),
     reviewed: object({
       commit: text,
       facts: listOf({ type: 'array' }),

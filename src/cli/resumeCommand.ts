@@ -22,15 +22,22 @@ export const resumeCommand = defineCommand({
     'dry-run',
     'out',
     'plan',
+    'approvals-from',
     'yes',
     'on-failure',
   ],
   flagOverrides: {
     replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
     'start-at': { describe: 'With --edited: restart at the finished step or group with this name' },
-    'dry-run': { describe: 'With --edited: show the plan without running it' },
-    out: { describe: 'With --edited: also save the plan as a JSON file, for show and approve' },
-    plan: { describe: 'With --edited: continue only if the current plan matches this saved plan' },
+    'dry-run': { describe: 'With --edited or --replan: show the plan without running it' },
+    out: { describe: 'With --edited or --replan: also save the plan as a JSON file, for show and approve' },
+    plan: {
+      describe: 'With --edited or --replan: continue only if the current plan matches this saved plan',
+    },
+    'approvals-from': {
+      describe:
+        'Git branch whose approval rules a new plan must meet, besides those that the run began under',
+    },
     reason: { describe: 'With --waive: the reason for skipping the check, which is recorded in the journal' },
   },
   load: async () => (await import('./commands/resume.ts')).resume,

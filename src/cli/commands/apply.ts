@@ -10,7 +10,7 @@ import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
-import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
+import { listRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
 import { loadValidPlaybook, loadPlaybookToApply } from '../../workflow/observe/load.ts'
 import { listOptionalHosts } from '../../compile/usedHosts.ts'
@@ -27,11 +27,9 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly plan?: string
   /** If the saved plan is out of date, `apply` shows the difference and offers to run a new plan instead. */
   readonly replan?: boolean
-  /** Git branch to read the approval rules from. */
-  readonly approvalsFrom?: string
   /** Prints only the plan's summary instead of every step. */
   readonly brief?: boolean
-  /** The file in which to save the plan of `resume --edited`. */
+  /** The file in which to save the plan of `resume --edited` or `resume --replan`. */
   readonly savesAs?: string | undefined
   /** True if the plan takes a release back, or only finishes a run. */
   readonly toleratesRisks?: boolean
@@ -108,8 +106,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
       else requireSamePlan(saved, currentPlan)
     },
     async requireApproval(report, currentPlan) {
-      const required = findRequiredApprovals(args, playbook, io)
-      if (required !== undefined) {
+      for (const required of listRequiredApprovals(args, playbook, io)) {
         const { requireReviewsOrSignatures } = await import('../../workflow/reviews/reviews.ts')
         await requireReviewsOrSignatures(required, playbook, currentPlan, forgeIo)
       }

@@ -138,6 +138,6 @@ async function prepareToContinue(
   savePlanWithSignatures(args.out, saved, io)
   const required = findRequiredApprovals({ ...args, plan: args.out }, args.file, io)
   if (required) await requireReviewsOrSignatures(required, args.file, saved, io)
-  storeDerivedRun(resolve(io.cwd, args.runsDir), playbook, copy, saved)
+  storeDerivedRun(resolve(io.cwd, args.runsDir), playbook, copy, saved, args.approvalsFrom)
   io.err(`continuing run ${copy.id}, whose plan comes from this commit\n`)
 }

@@ -1,16 +1,23 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
+import { listApprovalBranches, Unapproved } from '../../workflow/approvals/approvals.ts'
 import { getRunAddress, hasPlaybookChanged, type TryNewPlan } from '../../workflow/runs/outdated.ts'
-import { formatRunArgument, type StartedRun } from '../../workflow/runs/runFolder.ts'
+import { formatRunArgument, getVerb, type StartedRun } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import { createReplanner, listRunsToReplace } from '../../workflow/apply/planAgain.ts'
 
 type ReplanArgs = Omit<RunArgs, 'dryRun'> & {
   readonly replan?: boolean
   readonly dryRun?: boolean
-  readonly savesAs?: string | undefined
+  readonly out?: string
+  readonly plan?: string
+  readonly assume?: string
 }
+
+/** The commands whose plans can be saved and signed. */
+const APPROVED_VERBS = ['apply', 'recover', 'converge']
 
 export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io: Io): Promise<number> {
   const { at, origin } = run
@@ -24,7 +31,16 @@ export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io
       'cannot ask for confirmation without a terminal, or while CI is set',
       `runbook resume ${runArgument}${typedFlag} --yes`,
     )
+  if ((args.out ?? args.plan) !== undefined && !APPROVED_VERBS.includes(getVerb(origin)))
+    throw new CommandError(
+      'usage',
+      `the plan of a ${getVerb(origin)} cannot be saved`,
+      'leave out --out and --plan',
+    )
+  if (!dryRun) requireKnownRules(args, run, io)
   return repeatCommandOfRun({ ...flags, dryRun }, run, io).catch((error: unknown) => {
+    if (error instanceof Unapproved)
+      throw new CommandError(error.exit, error.message, adviseOnSigning(args, run, io))
     // A migration has `--back` for giving up, and a reset is left to its own advice. An edit can be corrected.
     const hasOwnAdvice =
       args.continuation !== undefined || origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
@@ -34,17 +50,48 @@ export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io
   })
 }
 
+/** Earlier versions did not store the branch. Of a run of `ci apply`, it is still certain that it had one. */
+function requireKnownRules(args: ReplanArgs, { at, origin }: StartedRun, io: Io): void {
+  if (!origin.reviewed || origin.approvalBranches || listApprovalBranches(args, io).length > 0) return
+  throw new CommandError(
+    'unanswered',
+    `run ${at.id} began under approval rules, and does not say of which branch`,
+    'name that branch, as in --approvals-from origin/main; nothing was changed',
+  )
+}
+
+function adviseOnSigning(args: ReplanArgs, run: StartedRun, io: Io): string {
+  const { continuation, approvalsFrom, assume, plan = 'rest.json' } = args
+  const { id, runsDir } = getRunAddress(run, io.cwd)
+  const newPlan = continuation
+    ? { edited: true, startAt: continuation.repeatsFrom, assume }
+    : { replan: true }
+  const formatResume = (flags: object): string =>
+    formatCommand({ verb: 'resume', subject: id, flags: { runsDir, ...newPlan, approvalsFrom, ...flags } })
+  return [
+    'nothing was changed. Save the plan for the rest of the run, have each missing approver sign it, and continue:',
+    formatResume({ dryRun: true, out: plan }),
+    `${formatCommand({ verb: 'approve', subject: plan })} --as NAME`,
+    formatResume({ plan }),
+  ].join('\n  ')
+}
+
 export const createDryRunReplanner = (io: Io): TryNewPlan => createReplanner(repeatCommandOfRun, io)
 
 async function repeatCommandOfRun(
-  { yes = false, ...args }: RunArgs,
+  { yes = false, ...args }: RunArgs & Pick<ReplanArgs, 'out'>,
   run: StartedRun,
   io: Io,
 ): Promise<number> {
   const { plan, origin } = run
   const { by } = origin
   const continues = listRunsToReplace(run)
-  const common = { ...args, file: getRunAddress(run, io.cwd).file, continues }
+  const common = {
+    ...args,
+    file: getRunAddress(run, io.cwd).file,
+    continues,
+    approvalBranches: origin.approvalBranches,
+  }
   const scopeFlags = getWithoutAndOnlyFlagValues(plan)
   // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
   const confirmation = yes && { yesName: plan.name }
@@ -56,6 +103,7 @@ async function repeatCommandOfRun(
         {
           continuation: plan.continues,
           ...common,
+          savesAs: args.out,
           yes,
           // An edit is judged as by `apply`.
           toleratesRisks: !(await hasPlaybookChanged(run, { ...io, err: () => undefined })),

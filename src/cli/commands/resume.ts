@@ -194,11 +194,12 @@ function requireCompatibleFlags(args: ResumeArgs): void {
   const newPlanFlag = findGiven('replan', 'edited')
   if (newPlanFlag && args.answer !== undefined)
     refuse(`--answer does not go with ${newPlanFlag}: a new plan asks its own questions`)
-  const misfit = args.edited
-    ? findGiven('replan', 'assume', 'waive')
-    : findGiven('dryRun', 'out', 'plan', 'startAt')
-  if (misfit && args.edited) refuse(`${misfit} does not go with --edited`)
-  else if (misfit) refuse(`${misfit} needs --edited`, 'a plain resume makes no new plan')
+  const misfit = args.edited && findGiven('replan', 'waive')
+  if (misfit) refuse(`${misfit} does not go with --edited`)
+  const planFlag = findGiven('dryRun', 'out', 'plan')
+  if (planFlag && !newPlanFlag)
+    refuse(`${planFlag} needs --edited or --replan`, 'a plain resume makes no new plan')
+  if (args.startAt !== undefined && !args.edited) refuse('--start-at needs --edited', 'add that flag')
 }
 
 async function continueWithEditedPlaybook(
@@ -215,7 +216,7 @@ async function continueWithEditedPlaybook(
   const hostEvidence = await readHostEvidence(run, { runtime, sessions }).finally(() => sessions.closeAll())
   await requireResumable(run, hostEvidence, io)
   io.err(`${lines.join('\n')}\n`)
-  return finishRunWithNewPlan({ ...args, continuation, savesAs: args.out }, run, io)
+  return finishRunWithNewPlan({ ...args, continuation }, run, io)
 }
 
 const isRescueOrAlwaysStep = ({ cleanup }: Step): boolean => cleanup !== undefined

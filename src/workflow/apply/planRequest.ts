@@ -31,6 +31,10 @@ export interface RunArgs extends DisplayFlags {
   readonly continues?: readonly string[]
   /** What a plan of `resume --edited` leaves out and keeps. */
   readonly continuation?: Continuation | undefined
+  /** Git branch to read the approval rules from. */
+  readonly approvalsFrom?: string
+  /** The branches whose rules the replaced run began under. */
+  readonly approvalBranches?: readonly string[] | undefined
   /** The merged commit that `ci apply` applies. The run then keeps what a later job needs to continue it. */
   readonly mergedCommit?: string
   /** Called with the plan before it is judged. */

@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits } from '../../adapters/terminal/exit.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
+import { listApprovalBranches } from '../approvals/approvals.ts'
 import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { releaseRun } from '../runs/lock.ts'
 import {
@@ -46,6 +47,7 @@ function createRun({ request, hosts, report: { plan }, saved, args, io }: Planne
   const { observation, runtime, hostKeys } = hosts
   const facts = command === undefined ? withoutSecretFacts(products, observation.facts) : undefined
   const { mergedCommit: commit } = args
+  const approvalBranches = listApprovalBranches(args, io)
   const origin: RunOrigin = {
     format: 'runbook.run/1',
     playbook: playbook.path,
@@ -55,6 +57,7 @@ function createRun({ request, hosts, report: { plan }, saved, args, io }: Planne
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
     ...(command && { by: command }),
+    ...(approvalBranches.length > 0 && { approvalBranches }),
     ...(args.continues && { winds: args.continues }),
     ...(commit && facts && { reviewed: { commit, facts: [...facts], present: saved.present } }),
   }

@@ -157,6 +157,23 @@ export interface ApprovalArgs {
   readonly file: string
   readonly plan?: string
   readonly approvalsFrom?: string
+  /** The branches whose rules a run began under, if this plan finishes that run. */
+  readonly approvalBranches?: readonly string[] | undefined
+}
+
+type BranchFlags = Pick<ApprovalArgs, 'approvalsFrom' | 'approvalBranches'>
+
+/** Lists the branches whose rules a plan must meet. A branch that is named now adds to those of the run, and replaces none. */
+export function listApprovalBranches(args: BranchFlags, { env }: Pick<Io, 'env'>): readonly string[] {
+  const named = args.approvalsFrom ?? env['RUNBOOK_APPROVALS_FROM']
+  return [...new Set([...(args.approvalBranches ?? []), ...(named ? [named] : [])])]
+}
+
+/** The refusal of a plan that lacks approvals. */
+export class Unapproved extends CommandError {
+  constructor(saved: SavedPlan, lines: readonly string[], help: string) {
+    super('unanswered', describeUnapprovedPlan(saved, lines), help)
+  }
 }
 
 export interface RequiredApprovals {
@@ -176,7 +193,7 @@ export function findRequiredApprovals(
   playbook: string,
   io: Io,
 ): RequiredApprovals | undefined {
-  const branch = args.approvalsFrom ?? (io.env['RUNBOOK_APPROVALS_FROM'] || undefined)
+  const [branch] = listApprovalBranches(args, io)
   if (branch === undefined) {
     if (!isCi(io.env) || !hasRulesBeside(resolve(io.cwd, playbook))) return undefined
     throw new CommandError(
@@ -206,17 +223,29 @@ function hasRulesBeside(playbook: string): boolean {
   )
 }
 
+/** Like `findRequiredApprovals`, for a plan that may finish a run, and so may be under the rules of several branches. */
+export function listRequiredApprovals(
+  args: ApprovalArgs,
+  playbook: string,
+  io: Io,
+): readonly RequiredApprovals[] {
+  const branches = listApprovalBranches(args, io)
+  const argsByBranch =
+    branches.length > 1 ? branches.map(branch => ({ ...args, approvalBranches: [branch] })) : [args]
+  return argsByBranch.map(one => findRequiredApprovals(one, playbook, io)).filter(one => one !== undefined)
+}
+
 export function requireApprovals(args: ApprovalArgs, playbook: string, currentPlan: SavedPlan, io: Io): void {
-  const required = findRequiredApprovals(args, playbook, io)
-  if (required !== undefined) requireSignatures(required, currentPlan, io)
+  for (const required of listRequiredApprovals(args, playbook, io))
+    requireSignatures(required, currentPlan, io)
 }
 
 export function requireSignatures({ rules, planFile }: RequiredApprovals, saved: SavedPlan, io: Io): void {
   const { unmet } = countApprovals(rules, planFile, saved, io)
   if (unmet.length === 0) return
-  throw new CommandError(
-    'unanswered',
-    describeUnapprovedPlan(saved, unmet),
+  throw new Unapproved(
+    saved,
+    unmet,
     `runbook approve ${planFile ?? 'PLAN'}, run by each missing approver; nothing was changed`,
   )
 }

@@ -121,7 +121,8 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
   }
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
   const flags = args.out === undefined ? { giveUp: givenUp, without: listSkipped() } : { plan: args.out }
-  if (args.dryRun && !io.isStage && code === exits.ok && (steps > 0 || args.out !== undefined))
+  const isOwnDryRun = args.dryRun && !io.isStage && !args.continues
+  if (isOwnDryRun && code === exits.ok && (steps > 0 || args.out !== undefined))
     io.err(
       `next: ${formatCommand({ verb: 'recover', subject: recipe.name, file, flags: { ...flags, survivor } })}\n`,
     )

@@ -12,7 +12,7 @@ import {
 } from '../approvals/approvalRules.ts'
 import {
   countApprovals,
-  describeUnapprovedPlan,
+  Unapproved,
   type RequiredApprovals,
   requireSignatures,
 } from '../approvals/approvals.ts'
@@ -106,9 +106,9 @@ export async function requireReviewsOrSignatures(
     })
     const where = `pull request ${change.pull.number}, ${RULES_FILE} of ${source}`
     if (unmet.length > 0)
-      throw new CommandError(
-        'unanswered',
-        describeUnapprovedPlan(saved, [...unmet, `${where}:`, ...ignored.map(reason => `  ${reason}`)]),
+      throw new Unapproved(
+        saved,
+        [...unmet, `${where}:`, ...ignored.map(reason => `  ${reason}`)],
         `have the current plan reviewed in a pull request, or signed: runbook approve ${required.planFile ?? 'PLAN'}; nothing was changed`,
       )
     if (rules !== required.rules) continue

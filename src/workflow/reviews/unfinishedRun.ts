@@ -126,6 +126,7 @@ export function storeDerivedRun(
   playbook: ValidPlaybook,
   copy: RunCopy,
   { plan }: SavedPlan,
+  approvalBranch: string,
 ): void {
   const { tool, reviewed } = copy.origin
   const { topology, set } = playbook
@@ -137,6 +138,7 @@ export function storeDerivedRun(
     ...(tool !== undefined && { tool }),
     ...(topology.prune && { prune: topology.prune }),
     ...(set.length > 0 && { set }),
+    approvalBranches: [approvalBranch],
     inputs: { playbook: playbook.digest, branches: [] },
     ...(reviewed && { reviewed }),
   }

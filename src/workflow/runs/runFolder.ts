@@ -45,6 +45,8 @@ export interface RunOrigin {
   readonly prune?: true
   readonly mayFail?: number
   readonly set?: readonly string[]
+  /** The git branches whose approval rules the plan had to meet. So must every new plan that finishes the run. */
+  readonly approvalBranches?: readonly string[]
   /** The command that made the plan. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
   /** Fingerprints of the plan's inputs, to detect later edits. Rollbacks, migrations and runs of older versions have none. */
