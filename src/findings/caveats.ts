@@ -149,11 +149,4 @@ export const caveatDocs = {
     why: "runbook starts, stops and enables the engine by the systemd unit docker.service. Ubuntu's snap and a rootless engine have other units, and keep their settings and data elsewhere. This is a warning if a step that comes before the engine may still bring the unit.",
     fix: 'Remove that engine, and install Docker from a package, for example with `docker.install`. Its containers and volumes do not come along.',
   },
-  RB1279: {
-    severity: 'warning',
-    acceptable: true,
-    title: 'A stored answer names no playbook',
-    why: 'Versions up to 0.5.0 stored the `yes` to a `pause` under the name of the step alone. That answer still counts, for every playbook that has the same step and question on this host.',
-    fix: 'Delete the file that the warning names, and each playbook asks once more. Or rename it as the warning says, to keep it for one playbook.',
-  },
 } satisfies HostFindingDocs

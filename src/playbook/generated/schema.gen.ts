@@ -1094,7 +1094,7 @@ export type ShowAction =
     }
   | string
 /**
- * Asks a person before anything continues. The answer is remembered on the first host until the message changes. Short form: its `message` alone.
+ * Asks a person before anything continues, whenever a later step has something to change. Short form: its `message` alone.
  */
 export type PauseAction =
   | {
@@ -1103,11 +1103,15 @@ export type PauseAction =
        */
       message: string
       /**
-       * Whether to ask in every run.
+       * Whether to ask in every run, even if nothing is to be changed.
        *
        * @default false
        */
       always?: boolean
+      /**
+       * Whether to ask only once. A `yes` is then stored on the first host, and counts until the message changes. A procedure, and a step with `always`, ask in every run all the same.
+       */
+      remember?: boolean
     }
   | string
 

@@ -31,6 +31,7 @@ import {
   reportOrphanedMarkers,
 } from './orphanedMarkers.ts'
 import { insertPlaybookSteps, type Placement } from './place.ts'
+import { withoutNeedlessQuestions } from './questions.ts'
 import { buildRevocationSteps, checkWhatLoginStillNeeds, listRevocationQueries } from './revoke.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { listOutageQueries } from './swarmServices.ts'
@@ -74,11 +75,14 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       const builtIn = stepsByProduct.filter(({ name }) => name !== 'steps')
       const { steps } = insertUserStepsAmongBuiltInSteps(topology, facts, builtIn, products)
       // With `--only`, a step that was merely not selected would look removed.
-      if (topology.only !== undefined) return steps
-      return [
-        ...withStepsForOrphanedMarkers(steps, topology, facts),
-        ...buildRevocationSteps(topology, facts, steps),
-      ]
+      const all =
+        topology.only === undefined
+          ? [
+              ...withStepsForOrphanedMarkers(steps, topology, facts),
+              ...buildRevocationSteps(topology, facts, steps),
+            ]
+          : steps
+      return withoutNeedlessQuestions(all, topology, facts)
     },
     listUnselectedHandlers: listHandlersExcludedByOnlyFlag,
   }

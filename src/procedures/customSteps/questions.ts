@@ -1,9 +1,14 @@
 /** A `pause` is one question for all its hosts, or for each batch. Its step lies on the first of them that takes part in the run. */
+import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
-import type { HostName, Step, Value } from '../../plan/step.ts'
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { sortByDependencies } from '../../plan/order.ts'
+import type { HostName, Step, StepId, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StepEntry } from '../../steps/entries.ts'
 import { splitIntoBatches } from './batches.ts'
+import { listPendingSteps } from './pendingSteps.ts'
 
 export function listHostsOfEachQuestion(
   { spec, groups }: StepEntry,
@@ -37,4 +42,49 @@ export function mergeQuestions(first: Step, others: readonly Step[]): Step {
     run: step.run.map(op => ('ask' in op && differing.length > 0 ? { ...op, ...byHost } : op)),
     ...(onlyFor && others.every(other => other.onlyFor) && { onlyFor: [...onlyFor, ...otherConditions] }),
   }
+}
+
+const isQuestionBeforeChanges = ({ kind, goal, opaque }: Step): boolean =>
+  kind === 'step.pause' && goal.length === 0 && !opaque
+
+const canChangeHost = ({ kind, barrier }: Step): boolean => !barrier && !PASSIVE_STEP_KINDS.includes(kind)
+
+/**
+ * Leaves out each question after which no step has anything to change. A question that only checks can follow is about what
+ * came before it, and is asked after any change. A cleanup keeps its questions, and so does a playbook that only checks.
+ */
+export function withoutNeedlessQuestions(
+  steps: readonly Step[],
+  topology: Topology,
+  facts: Facts,
+): readonly Step[] {
+  if (!steps.some(isQuestionBeforeChanges)) return steps
+  const ordered = sortByDependencies(steps)
+  const changes = listPendingSteps(ordered, topology, facts).filter(
+    step => canChangeHost(step) && !topology.excludedHosts?.includes(step.host),
+  )
+  const beforePossibleChange = listAwaitedSteps(ordered.filter(canChangeHost), ordered)
+  const createTestOfNeed = (causes: readonly Step[]) => {
+    const beforeCause = listAwaitedSteps(causes, ordered)
+    return ({ id }: Step): boolean => (beforePossibleChange.has(id) ? beforeCause.has(id) : causes.length > 0)
+  }
+  const isNeededNow = createTestOfNeed(changes)
+  const isNeededEveryTime = createTestOfNeed(changes.filter(({ opaque }) => opaque))
+  const isChecklist = !steps.some(canChangeHost)
+  const withOpacity = ordered.map((step): Step => {
+    if (!isQuestionBeforeChanges(step)) return step
+    return isChecklist || step.cleanup || isNeededEveryTime(step) ? { ...step, opaque: true } : step
+  })
+  return filterStepsKeepingDependencies(
+    withOpacity,
+    step => !isQuestionBeforeChanges(step) || isNeededNow(step),
+  )
+}
+
+/** Lists the steps for which these steps wait, directly or not. */
+function listAwaitedSteps(waiting: readonly Step[], ordered: readonly Step[]): ReadonlySet<StepId> {
+  const awaited = new Set(waiting.flatMap(({ needs }) => needs))
+  for (const { id, needs } of ordered.toReversed())
+    if (awaited.has(id)) for (const need of needs) awaited.add(need)
+  return awaited
 }

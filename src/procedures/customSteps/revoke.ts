@@ -85,7 +85,7 @@ function describeAddition({ item, comment }: Addition): string {
   return `the SSH key …${item.slice(-12)}${comment === '' ? '' : ` (${comment})`}`
 }
 
-/** @param steps the other steps of the plan. A user gets new keys before the old ones go. */
+/** @param steps the other steps of the plan. A user gets new keys before the old ones go, and questions come first too. */
 export function buildRevocationSteps(
   topology: Topology,
   facts: Facts,
@@ -110,7 +110,8 @@ export function buildRevocationSteps(
       section: 'Custom steps',
       host,
       needs: steps
-        .filter(one => one.host === host && one.kind === 'step.user' && !one.cleanup)
+        .filter(one => (one.host === host && one.kind === 'step.user') || one.kind === 'step.pause')
+        .filter(({ cleanup }) => !cleanup)
         .map(({ id }) => id),
       // Somebody with another key may resume the run.
       requires: [{ ...query, is: { needed: [] } }],

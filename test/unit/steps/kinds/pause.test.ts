@@ -1,17 +1,17 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { PauseSpec } from '../../../../src/playbook/steps.ts'
-import { reportCaveats } from '../../../../src/procedures/customSteps/caveats.ts'
 import { made, createSetup, step, topologyOf } from '../toy.ts'
 
 const pause = (more: Partial<PauseSpec> = {}): PauseSpec => ({
   kind: 'pause',
   message: 'Is ${{ host.name }} in the rack?',
   always: false,
+  remember: true,
   ...more,
 })
 
-describe('a pause', () => {
+describe('a pause that is remembered', () => {
   beforeAll(loadStepTools)
 
   it('asks a person, who can only say yes or stop', () => {
@@ -33,14 +33,13 @@ describe('a pause', () => {
     expect([patch.asked.length, purge.asked.length]).toEqual([1, 1])
   })
 
-  it('takes the answer that an earlier version has stored, with a warning', async () => {
+  it('does not take an answer that an earlier version has stored for all playbooks', async () => {
     const topology = topologyOf([step(pause())])
     const setup = createSetup(topology)
     const files = setup.simulation.hosts['m1']?.files ?? {}
     files['/var/lib/runbook/answers/try-it'] = { content: 'Is m1 in the rack?\n', mode: '0644' }
-    expect((await setup.apply()).how).toEqual({ 'step.pause@m1:try-it': 'already' })
-    const { facts, plan } = await setup.plan()
-    expect(reportCaveats(topology, facts, plan.steps)).toMatchObject([{ code: 'RB1279' }])
+    await setup.apply()
+    expect(setup.asked).toHaveLength(1)
   })
 
   it('asks once, however many hosts, and again when the question is another', async () => {
