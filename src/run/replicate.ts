@@ -262,6 +262,18 @@ export async function downloadRunFile(
   return encoded && decodeJournalCopy(encoded)
 }
 
+/** Replaces a small file of a run on a host. @throws Unreachable */
+export async function uploadRunFile(
+  host: HostName,
+  path: string,
+  text: string,
+  sessions: Sessions,
+): Promise<void> {
+  const session = await sessions.to(host)
+  await session.runStore?.({ verb: 'new', path })
+  await session.runStore?.({ verb: 'put', path, offset: 0, bytes: encodeChunk(Buffer.from(text)) })
+}
+
 async function downloadEncodedJournalCopy(
   host: HostName,
   path: string,

@@ -8,7 +8,13 @@ import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { replayJournal } from '../../workflow/runs/openCommands.ts'
 import { getRunAddress } from '../../workflow/runs/outdated.ts'
-import { discardRun, markAbandoned } from '../../workflow/runs/runFolder.ts'
+import { discardRun, type StoredRun } from '../../workflow/runs/runFolder.ts'
+import { markAbandoned } from '../../workflow/runs/abandoned.ts'
+import { markAbandonedOnHosts } from '../../workflow/runs/openApplies.ts'
+import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
+import { listHostsToLock } from '../../workflow/runs/runLocked.ts'
+import { isPlaybookAction } from '../../plan/effects.ts'
+import type { Unreachable } from '../../hosts/session.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import { requireConfirmation } from './confirm.ts'
 
@@ -21,13 +27,28 @@ interface AbandonArgs {
 }
 
 /** Abandons a stopped run and releases its locks. Changes are not undone, and commands still running on hosts continue. */
-export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
+export const abandon = (args: AbandonArgs, io: Io): Promise<number> => giveUpRun(args, 'user', io)
+
+/** The same for a repair. Nobody has decided then that the run's finished steps may be repeated, so RB0969 still refuses that. */
+export const closeRun = (args: AbandonArgs, io: Io): Promise<number> => giveUpRun(args, 'repair', io)
+
+/** Tells other machines that an `apply` may begin again. */
+async function allowNewApply(run: StoredRun, unreachable: readonly Unreachable[], io: Io): Promise<void> {
+  const { origin, plan, past } = run
+  if (origin.by !== undefined || past.events.length === 0 || !plan.steps.some(isPlaybookAction)) return
+  const hosts = listHostsToLock(plan).filter(name => !unreachable.some(({ host }) => host === name))
+  const { sessions } = await connectToRunHosts(origin, plan, io)
+  await markAbandonedOnHosts(run, hosts, sessions).finally(() => sessions.closeAll())
+}
+
+async function giveUpRun(args: AbandonArgs, by: 'user' | 'repair', io: Io): Promise<number> {
   const storedRun = await loadOrFetchRun('abandon', args, resolve(io.cwd, args.runsDir), io)
   const { at: runFolder, origin, plan } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
   if (!args.yes) await requireConfirmation(`Abandon run ${runFolder.id}? Nothing it did is undone.`, io)
   const { freed: freedHosts, unreachable } = await releaseRun(storedRun, 'abandoned', io)
-  markAbandoned(runFolder)
+  markAbandoned(runFolder, by)
+  if (by === 'user') await allowNewApply(storedRun, unreachable, io)
   if (unreachable.length === 0) discardRun(runFolder)
   io.out(
     `${runFolder.id} is abandoned; ${freedHosts === 1 ? '1 host is' : `${freedHosts} hosts are`} unlocked\n`,

@@ -122,7 +122,7 @@ async function applyNewPlan(
   commit: string,
   io: Io,
 ): Promise<number> {
-  savePlanWithSignatures(args.out, (await planAgainstHosts(playbook, args.runsDir, io)).saved, io)
+  savePlanWithSignatures(args.out, (await planAgainstHosts(playbook, args.runsDir, io, commit)).saved, io)
   const { forge: _forge, repo: _repo, ...flags } = args
   return apply({ ...flags, file: args.out, yes: true, dryRun: false, mergedCommit: commit }, io)
 }

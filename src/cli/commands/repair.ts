@@ -1,7 +1,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { repairCluster } from '../../workflow/repair/loop.ts'
 import type { RepairArgs, StageCommands } from '../../workflow/repair/runStage.ts'
-import { abandon } from './abandon.ts'
+import { closeRun } from './abandon.ts'
 import { backup } from './backup.ts'
 import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
@@ -13,7 +13,7 @@ const fetchBackups: StageCommands['fetchBackups'] = (args, io) =>
 export function repair(args: RepairArgs, io: Io): Promise<number> {
   return repairCluster(
     args,
-    { restore, resume, abandon, fetchBackups, tryNewPlan: createDryRunReplanner },
+    { restore, resume, abandon: closeRun, fetchBackups, tryNewPlan: createDryRunReplanner },
     io,
   )
 }

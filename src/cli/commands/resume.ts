@@ -9,6 +9,7 @@ import { isUndo } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
+import { markAbandoned } from '../../workflow/runs/abandoned.ts'
 import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
 import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
@@ -34,7 +35,6 @@ import {
   type StoredRun,
   loadRun,
   formatRunArgument,
-  markAbandoned,
 } from '../../workflow/runs/runFolder.ts'
 import { type LockedRun, runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
@@ -116,7 +116,7 @@ async function resumeRun(
     const answering =
       args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
     await recordRegistryWipeBeforeResume(storedRun, { runtime, sessions }, io)
-    markAbandoned(at, false)
+    markAbandoned(at, 'nobody')
     const changes = [
       ...(isEdited ? [describeEdit(storedRun)] : []),
       ...(await findMovedBranches(storedRun, runtime, sessions)),

@@ -34,7 +34,7 @@ import {
 } from './planRequest.ts'
 import { runPlan } from './runPlan.ts'
 import type { Observation } from '../observe/observation.ts'
-import { warnOfRepeatedSteps } from '../runs/repeatedSteps.ts'
+import { checkRepeatedSteps } from '../runs/repeatedSteps.ts'
 
 const GONE_HOST_HELP = `; if a host is gone for good, ${RETIRE_NODE}`
 
@@ -113,9 +113,10 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
     else requireReachable(observation, observation.plan.without?.hosts, undefined, GONE_HOST_HELP)
     const mayInstallCluster = purpose === 'apply' || purpose === 'converge'
     const withWarnings = mayInstallCluster ? warnOfUnseenCluster(observation, playbook) : observation
-    const runsDir = resolve(io.cwd, args.runsDir)
     const complete =
-      purpose === 'apply' ? warnOfRepeatedSteps(withWarnings, playbook.path, runsDir) : withWarnings
+      purpose === 'apply'
+        ? await checkRepeatedSteps(withWarnings, playbook, hosts.sessions, args, io)
+        : withWarnings
     return { playbook, hosts: { ...hosts, observation: complete } }
   } catch (error) {
     await hosts.sessions.closeAll()

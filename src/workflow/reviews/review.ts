@@ -34,6 +34,7 @@ import {
   keepCommentCurrent,
 } from './comment.ts'
 import { loadPlaybookToApply } from '../observe/load.ts'
+import { resolveCommit } from '../approvals/git.ts'
 import { planAgainstHosts } from '../runs/livePlan.ts'
 import { requireNoErrorFindings } from '../observe/readHosts.ts'
 import { requireRunnablePlan } from '../apply/planGuards.ts'
@@ -96,7 +97,7 @@ export function reviewPullRequest(args: PipelineArgs, open: OpenPullRequest, io:
 async function planMergeResult({ file, prune, runsDir }: PipelineArgs, { target }: OpenPullRequest, io: Io) {
   checkOutMergeResult(io.cwd, target)
   const playbook = await loadPlaybookToApply(file, io, prune)
-  const { saved, observation } = await planAgainstHosts(playbook, runsDir, io)
+  const { saved, observation } = await planAgainstHosts(playbook, runsDir, io, resolveCommit(io.cwd, 'HEAD'))
   const runs = await readRunsOnHosts(playbook, 0, io)
   try {
     requireNoErrorFindings(observation)

@@ -4,24 +4,16 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { planDigest } from '../../plan/canonical.ts'
-import type { Plan } from '../../plan/step.ts'
-import { parseStored, type StoredKind } from '../../plan/stored.ts'
-import type { Event } from '../../run/event.ts'
-import { applyEvents, createRunState } from '../../run/fold.ts'
 import { readLeases } from '../../run/leaseState.ts'
-import {
-  downloadRunFile,
-  wasJsonUploadCutOffBetweenChunks,
-  listRunsStoredOnHost,
-} from '../../run/replicate.ts'
+import { listRunsStoredOnHost } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { describeCommandsForReview } from './fetchedWork.ts'
 import { isIdOfExecCommand } from './lock.ts'
-import { storeFetchedRun, type PlanWithOrigin, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
+import { listOpenApplies } from './openApplies.ts'
+import { downloadRun, IncompleteCopy, parseAndValidateRun } from './runCopy.ts'
+import { storeFetchedRun, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
 export async function connectToPlaybookHosts(
@@ -69,53 +61,31 @@ export async function loadOrFetchRun(
       `runbook ${command} --from-host HOST FILE`,
     )
   const { playbook, sessions } = await connectToPlaybookHosts(run, io)
-  const { id, host } = await fetchRun(fromHost, playbook, sessions, runsDir).finally(() =>
+  const { id, host } = await fetchRunToEnd(command, fromHost, playbook, sessions, runsDir).finally(() =>
     sessions.closeAll(),
   )
   io.err(`fetched run ${id} from ${host}\n`)
   return loadRun(runsDir, id)
 }
 
-/** The plan of a large cluster is far larger than any other stored file. */
-const MAX_RUN_CHARACTERS = 2 ** 28
-
-type RunCopy = { readonly [part in 'plan' | 'run' | 'journal']: Buffer }
-
-/** Downloads one copy of a run. Returns undefined if the host lacks a part. @throws Error if a part cannot be unpacked */
-async function downloadRun(host: string, id: string, sessions: Sessions): Promise<RunCopy | undefined> {
-  const download = async (part: string): Promise<Buffer | undefined> => {
-    const content = await downloadRunFile(host, `${id}/${part}.kept`, sessions)
-    if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
-    return content
-  }
-  const [plan, run, journal] = [await download('plan'), await download('run'), await download('journal')]
-  return plan && run && journal && { plan, run, journal }
-}
-
-/** Thrown for a copy whose plan, which is uploaded in chunks while the run begins, has not arrived in full. */
-class IncompleteCopy extends Error {}
-
-/** @throws Error if a part of the copy is malformed, or does not fit the others */
-function parseAndValidateRun(id: string, { plan: planFile, run: runFile, journal }: RunCopy) {
-  const parse = (part: string, kind: StoredKind, text: string): unknown => {
-    const { content, problem } = parseStored(kind, text, MAX_RUN_CHARACTERS)
-    if (problem === undefined) return content
-    if (part === 'plan' && wasJsonUploadCutOffBetweenChunks(planFile))
-      throw new IncompleteCopy('the upload of its plan has not finished')
-    throw new Error(`its ${part} ${problem}`)
-  }
-  const plan = parse('plan', 'runPlan', planFile.toString()) as Plan
-  const origin = parse('run', 'runOrigin', runFile.toString()) as RunOrigin
-  const completeLines = journal.toString().split('\n').slice(0, -1)
-  const events = completeLines.map(line => parse('journal', 'runEvent', line) as Event)
-  throwUnlessReplayableAndPrintable(id, { plan, origin }, events)
-  return { plan, origin, journal }
-}
-
-/** Throws for what no schema can tell, such as an impossible order of events. */
-function throwUnlessReplayableAndPrintable(id: string, run: PlanWithOrigin, events: readonly Event[]): void {
-  applyEvents(createRunState(id, run.plan, planDigest(run.plan)), events)
-  describeCommandsForReview(run, run.plan.steps)
+/** Fetches the newest run, or an `apply` that has stopped before it, if the command has nothing to do for the newest. */
+async function fetchRunToEnd(
+  command: string,
+  fromHost: string,
+  playbook: ValidPlaybook,
+  sessions: Sessions,
+  runsDir: string,
+) {
+  const newest = await fetchRun(fromHost, playbook, sessions, runsDir)
+  const { leases } = await readLeases([fromHost], sessions)
+  const last = loadRun(runsDir, newest.id).past.events.at(-1)
+  const isDone = last?.kind === 'run-ended' && last.outcome === 'done'
+  const isLocking = leases.some(({ state, holder }) => state !== 'free' && holder?.run === newest.id)
+  if (isLocking || (!isDone && command !== 'abandon')) return newest
+  const [open] = await listOpenApplies(playbook, runsDir, sessions)
+  if (!open || open.run.at.id === newest.id) return newest
+  if (open.fromHost === undefined) return { id: open.run.at.id, host: fromHost }
+  return fetchRun(open.fromHost, playbook, sessions, runsDir, (_, id) => id === open.run.at.id)
 }
 
 /** Downloads the run that last locked a host, or else the host's newest run of this playbook. */
@@ -124,7 +94,7 @@ export async function fetchRun(
   playbook: ValidPlaybook,
   sessions: Sessions,
   runsDir: string,
-  isWanted: (origin: RunOrigin) => boolean = () => true,
+  isWanted: (origin: RunOrigin, id: string) => boolean = () => true,
 ): Promise<{ readonly id: string; readonly host: string }> {
   const { file } = playbook
   const { hosts, name } = playbook.topology
@@ -152,7 +122,7 @@ export async function fetchRun(
         .catch(rememberDamage('invalid'))
         .then(files => files && parseAndValidateRun(id, files))
         .catch(rememberDamage('refused'))
-      if (!copy || !isWanted(copy.origin)) continue
+      if (!copy || !isWanted(copy.origin, id)) continue
       if (copy.plan.name !== name) {
         otherNames.add(copy.plan.name)
         continue

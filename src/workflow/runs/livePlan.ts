@@ -10,13 +10,14 @@ import { warnOfUnseenCluster } from '../observe/unseen.ts'
 import { readCurrentFiles, type ShowFiles } from '../plans/currentFiles.ts'
 import { readRecentDurations } from './durations.ts'
 import { buildSavedPlan } from '../plans/planFile.ts'
-import { warnOfRepeatedSteps } from './repeatedSteps.ts'
+import { checkRepeatedSteps } from './repeatedSteps.ts'
 
 /** Plans a playbook against the real hosts, without changing them. The plan may have errors. */
 export async function planAgainstHosts(
   playbook: ValidPlaybook,
   runsDir: string,
   io: Io,
+  mergedCommit?: string,
 ): Promise<{ readonly saved: SavedPlan; readonly observation: Observation; readonly showFiles: ShowFiles }> {
   const {
     observation: compiled,
@@ -25,10 +26,13 @@ export async function planAgainstHosts(
     hostKeys,
   } = await readHosts(playbook, products, 'look', io)
   try {
-    const observation = warnOfRepeatedSteps(
-      warnOfUnseenCluster(compiled, playbook),
-      playbook.path,
-      resolve(io.cwd, runsDir),
+    const withWarnings = warnOfUnseenCluster(compiled, playbook)
+    const observation = await checkRepeatedSteps(
+      withWarnings,
+      playbook,
+      sessions,
+      { runsDir, mergedCommit },
+      io,
     )
     const optionalHosts = [...listOptionalHosts(playbook.topology, observation.plan), ...playbook.without]
     requireReachable(observation, optionalHosts, playbook)

@@ -1,41 +1,119 @@
-import { CommandError } from '../../adapters/terminal/exit.ts'
-import { createFinding } from '../../findings/finding.ts'
+/** Keeps a new `apply` from repeating what a failed run has finished. */
+import { resolve } from 'node:path'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
+import { serializeWork } from '../../plan/pendingWork.ts'
+import { getUndoId } from '../../plan/reversible.ts'
+import type { Plan, Step, StepId } from '../../plan/step.ts'
+import { isProcedure } from '../../procedures/customSteps/procedure.ts'
+import type { Sessions } from '../../run/runtime.ts'
 import { joinFirstNames } from '../../views/lists.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
 import type { Observation } from '../observe/observation.ts'
+import { listOpenApplies, type OpenApply } from './openApplies.ts'
 import { listFinishedChanges, replayJournal, listStepsFinishedBefore } from './openCommands.ts'
-import { findUnfinishedRunOfPlaybook, loadRun, type StoredRun } from './runFolder.ts'
 
-/** Adds a warning if the plan repeats custom steps that the playbook's last run has finished before it failed. */
-export function warnOfRepeatedSteps(
-  observation: Observation,
-  playbook: string,
-  runsDir: string,
-): Observation {
-  const { plan, facts, findings } = observation
-  if (plan.continues || !plan.steps.some(isPlaybookAction)) return observation
-  const due = new Set(forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? step : [])))
-  const run = due.size > 0 ? tryToLoadUnfinishedRun(runsDir, playbook) : undefined
-  if (run === undefined) return observation
-  const changes = listFinishedChanges(run.plan, replayJournal(run))
-  const finished = new Set([...listStepsFinishedBefore(run.plan), ...changes.map(({ id }) => id)])
-  const titles = plan.steps
-    .filter(({ id }) => finished.has(id) && due.has(id))
-    .map(({ title }) => `'${title}'`)
-  if (titles.length === 0) return observation
-  const message = `this plan repeats ${joinFirstNames(titles, 3)}, which the failed run ${run.at.id} has finished`
-  const help = `to continue where that run stopped: runbook resume ${run.at.id} --edited`
-  return { ...observation, findings: [...findings, createFinding('RB0969', [], message, help)] }
+interface NewApply {
+  readonly runsDir: string
+  /** The runs that `resume --replan` replaces. */
+  readonly continues?: readonly string[]
+  /** The commit whose plan a pull request shows, with this finding, to those who approve it. */
+  readonly mergedCommit?: string | undefined
 }
 
-/** A damaged run must not prevent a new plan. */
-function tryToLoadUnfinishedRun(runsDir: string, playbook: string): StoredRun | undefined {
-  try {
-    const id = findUnfinishedRunOfPlaybook(runsDir, playbook)
-    return id === undefined ? undefined : loadRun(runsDir, id)
-  } catch (error) {
-    if (error instanceof CommandError) return undefined
-    throw error
+const isDeclaredIrreversible = ({ risk, inferredRisk }: Step): boolean =>
+  risk === 'irreversible' && !inferredRisk
+
+/** Adds a finding if the plan repeats custom steps that a failed run has finished. It is an error where that can do harm. */
+export async function checkRepeatedSteps(
+  observation: Observation,
+  playbook: ValidPlaybook,
+  sessions: Sessions,
+  args: NewApply,
+  io: Io,
+): Promise<Observation> {
+  const { plan, facts } = observation
+  if (plan.continues || !plan.steps.some(isPlaybookAction)) return observation
+  const forecasts = forecastPlan(plan, facts)
+  const due = plan.steps.filter((step, i) => isCustomChange(step) && forecasts[i]?.will === 'run')
+  if (due.length === 0) return observation
+  const isOneOff = isProcedure(playbook.topology)
+  const mayHarm = isOneOff || due.some(isDeclaredIrreversible)
+  const runs = await listOpenApplies(playbook, resolve(io.cwd, args.runsDir), mayHarm ? sessions : undefined)
+  const findings: Finding[] = []
+  for (const open of runs) {
+    const finished = listStepsNotToRepeat(open)
+    const repeated = due.filter(({ id }) => finished.has(id))
+    if (repeated.length === 0) continue
+    const isHarmful = isOneOff
+      ? wouldHarmProcedure(open, finished, plan)
+      : repeated.some(isDeclaredIrreversible)
+    const finding = describeRepetition(open, repeated, playbook.file, args.runsDir, io)
+    findings.push(isHarmful && !isRestartChosen(open, args) ? finding : { ...finding, severity: 'warning' })
   }
+  return {
+    ...observation,
+    findings: [...observation.findings, ...downgradeAcceptedFindings(playbook.topology, findings)],
+  }
+}
+
+const isCustomChange = (step: Step): boolean =>
+  isPlaybookAction(step) && !PASSIVE_STEP_KINDS.includes(step.kind)
+
+/** A step that was interrupted may have finished since. The cleanup of a group runs in every attempt. */
+function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId> {
+  const journal = replayJournal(run)
+  const interrupted = run.plan.steps.filter(({ id, inDoubt }) => {
+    const { state, touched, failure } = journal.steps.get(id) ?? {}
+    const isOpen = state === 'running' || (state === 'in-doubt' && failure?.why !== 'timeout')
+    return isOpen && touched === true && inDoubt === 'ask'
+  })
+  const changes = [...listFinishedChanges(run.plan, journal), ...interrupted]
+  const remaining = changes.filter(step => !step.cleanup && !undoSteps.has(getUndoId(step)))
+  return new Set([...listStepsFinishedBefore(run.plan), ...remaining.map(({ id }) => id)])
+}
+
+/** A procedure whose finished steps now do other work, as for a corrected release, may start again if nothing was irreversible. */
+function wouldHarmProcedure({ run }: OpenApply, finished: ReadonlySet<StepId>, plan: Plan): boolean {
+  const stepsNow = new Map(plan.steps.map(step => [step.id, step]))
+  const isOtherWorkNow = (step: Step): boolean => {
+    const now = stepsNow.get(step.id)
+    return now !== undefined && serializeWork(now, plan) !== serializeWork(step, run.plan)
+  }
+  const isIrreversible = ({ id, risk }: Step): boolean => finished.has(id) && risk === 'irreversible'
+  if ([...run.plan.steps, ...plan.steps].some(isIrreversible)) return true
+  return !run.plan.steps.some(step => finished.has(step.id) && isOtherWorkNow(step))
+}
+
+/** True for `resume --replan`, and for a later pull request, which is a pipeline's way to correct a playbook. */
+function isRestartChosen({ run }: OpenApply, { continues, mergedCommit }: NewApply): boolean {
+  if (continues?.includes(run.at.id)) return true
+  const failedCommit = run.origin.reviewed?.commit
+  return mergedCommit !== undefined && failedCommit !== undefined && mergedCommit !== failedCommit
+}
+
+function describeRepetition(
+  { run, fromHost }: OpenApply,
+  repeated: readonly Step[],
+  file: string,
+  folder: string,
+  io: Io,
+): Finding {
+  const titles = joinFirstNames(
+    repeated.map(({ title }) => `'${title}'`),
+    3,
+  )
+  const runsDir = resolve(io.cwd, folder) === resolve(io.cwd, RUNS_DIR) ? undefined : folder
+  const address = fromHost === undefined ? { subject: run.at.id } : { file }
+  const resume = formatCommand({ verb: 'resume', ...address, flags: { fromHost, runsDir, edited: true } })
+  const abandon = formatCommand({ verb: 'abandon', ...address, flags: { fromHost, runsDir } })
+  const message = `this plan repeats ${titles}, which the failed run ${run.at.id} has finished`
+  const help = `\`${resume}\` continues where that run stopped. To start again from the first step, run \`${abandon}\` first`
+  return createFinding('RB0969', [], message, help)
 }

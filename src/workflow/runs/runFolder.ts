@@ -23,6 +23,7 @@ import type { Digest, FactRef, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import type { RestoreScope } from '../../procedures/restore/steps.ts'
 import { type JournalContents, readJournal } from '../../run/journal.ts'
+import { isAbandoned } from './abandoned.ts'
 import type { MigrationOptions } from './migrationOptions.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { parseIdTime } from '../../plan/startTime.ts'
@@ -243,7 +244,7 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
     throw new CommandError(
       'usage',
       `there is no run in ${runsDir}`,
-      'runs are stored under the directory where apply was started: change to that directory, or pass --runs-dir',
+      'runs are stored under the directory where apply was started: change to that directory, or pass --runs-dir. `resume` and `abandon` also fetch a run with --from-host HOST FILE',
     )
   const runFolder = locateRunFolder(runsDir, chosen)
   if (!existsSync(runFolder.journal) && !existsSync(join(runFolder.folder, 'plan.json'))) {
@@ -322,12 +323,9 @@ function findDefaultRunId(runsDir: string): string | undefined {
   )
 }
 
-/** Returns the id of a playbook's last run, unless that has ended well or was abandoned. */
-export function findUnfinishedRunOfPlaybook(runsDir: string, playbook: string): string | undefined {
-  const id = listRunIds(runsDir)
-    .slice(-RECENT_RUNS_TO_SEARCH)
-    .findLast(one => readPlaybookPath(runsDir, one) === playbook)
-  return id === undefined || isRunDoneAbandonedOrUnreadable(locateRunFolder(runsDir, id)) ? undefined : id
+export function listRecentRunsOfPlaybook(runsDir: string, playbook: string): readonly string[] {
+  const recentIds = listRunIds(runsDir).slice(-RECENT_RUNS_TO_SEARCH)
+  return recentIds.filter(id => readPlaybookPath(runsDir, id) === playbook)
 }
 
 /** Returns undefined for a damaged run.json, so that it does not block commands on other runs. */
@@ -349,23 +347,6 @@ function isRunDoneAbandonedOrUnreadable(runFolder: RunFolder): boolean {
   }
 }
 
-const ABANDONED_MARKER = 'given-up'
-
-export function isAbandoned({ folder }: RunFolder): boolean {
-  return existsSync(join(folder, ABANDONED_MARKER))
-}
-
-/** Marks a run as abandoned, or takes that back. Neither `status` nor `resume` without a run id goes on with such a run. */
-export function markAbandoned({ folder }: RunFolder, isMarked = true): void {
-  const marker = join(folder, ABANDONED_MARKER)
-  try {
-    if (isMarked) writeFileSync(marker, '', { mode: 0o600 })
-    else rmSync(marker, { force: true })
-  } catch {
-    // Ignore write errors: the run's folder may belong to another user, and marking the run as abandoned is optional.
-  }
-}
-
 export function readRunJournal({ id, journal }: RunFolder): JournalContents {
   try {
     return readJournal(journal)
@@ -378,7 +359,7 @@ export function readRunJournal({ id, journal }: RunFolder): JournalContents {
   }
 }
 
-function locateRunFolder(runsDir: string, id: string): RunFolder {
+export function locateRunFolder(runsDir: string, id: string): RunFolder {
   const folder = resolve(runsDir, id)
   return { id, folder, journal: join(folder, 'journal.jsonl') }
 }
@@ -415,6 +396,8 @@ function readJsonOfFormat(path: string, format: string): unknown {
   return content
 }
 
+export const toIdLabel = (name: string): string => name.replaceAll(/[^A-Za-z0-9._-]/g, '-')
+
 /** Creates a private folder for a run or drill, and returns its name, which serves as the id: '20260102-150405-dtr-ha-1c07e'. */
 export function createIdFolder(parentFolder: string, label: string, nowMs: number): string {
   requireSupportedPlatform()
@@ -427,7 +410,7 @@ export function createIdFolder(parentFolder: string, label: string, nowMs: numbe
     .slice(0, 19)
     .replaceAll(/[-:]/g, '')
     .replace('T', '-')
-  const name = `${stamp}-${label.replaceAll(/[^A-Za-z0-9._-]/g, '-')}-`
+  const name = `${stamp}-${toIdLabel(label)}-`
   for (;;) {
     const number = readdirSync(parentFolder).filter(other => other.startsWith(name)).length + 1
     // Add random digits, so that two machines that start a run in the same second get different ids. With equal ids, a host

@@ -45,7 +45,8 @@ import {
 } from '../runs/outdated.ts'
 import { canAbandonRunForRepair } from '../runs/dispensable.ts'
 import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
-import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
+import { isAbandoned } from '../runs/abandoned.ts'
+import { loadRun, type StoredRun } from '../runs/runFolder.ts'
 import {
   explainEditedSteps,
   explainNewDisk,

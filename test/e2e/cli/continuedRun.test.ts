@@ -97,7 +97,7 @@ describe('a failed run whose step was corrected', () => {
     expect([readLog(site), readLog(site, 'h2')]).toEqual(['Stop', expect.stringMatching(/^out .*back$/)])
   })
 
-  it('warns in any other plan that would repeat its steps, until it is abandoned', async () => {
+  it('refuses any other plan that would repeat its steps, until it is abandoned', async () => {
     const { site } = await fail([logged('Save'), TYPO])
     for (const command of ['plan own.yml', 'apply own.yml --dry-run'])
       expect((await site.type(`runbook ${command}`)).text).toMatch(/RB0969.*repeats 'Save on h1'.*--edited/)

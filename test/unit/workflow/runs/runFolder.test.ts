@@ -13,13 +13,13 @@ import { describe, expect, it } from 'vitest'
 import { readRecentDurations } from '../../../../src/workflow/runs/durations.ts'
 import {
   storeFetchedRun,
-  markAbandoned,
   loadRun,
   createRunFolder,
   type RunOrigin,
   listRunIds,
   formatRunArgument,
 } from '../../../../src/workflow/runs/runFolder.ts'
+import { markAbandoned } from '../../../../src/workflow/runs/abandoned.ts'
 import { describeVersion, packageVersion } from '../../../../src/adapters/terminal/package.ts'
 import { openJournal } from '../../../../src/run/journal.ts'
 import { events, plan } from '../../views/sample.ts'
@@ -115,7 +115,7 @@ describe('runs', () => {
     }
     expect(() => loadRun(runs, undefined)).toThrow(expect.objectContaining(asks) as Error)
     expect(loadRun(runs, first).at.id).toBe(first)
-    markAbandoned(loadRun(runs, first).at)
+    markAbandoned(loadRun(runs, first).at, 'user')
     expect(loadRun(runs, undefined).at.id).toBe(second)
   })
 
