@@ -28,6 +28,8 @@ export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: stri
   readonly silentHosts?: readonly HostName[]
   /** Result of making the run's plan again without running it. Undefined if that was not tried, or could not tell. */
   readonly isNewPlanAccepted?: boolean | undefined
+  /** True if a new plan would repeat custom steps that the run has finished, or may have. */
+  readonly hasWorkToKeep?: boolean
   /** Set for a restore of named volumes or of a service, which replaces their data whether it is lost or not. */
   readonly namedRestore?: { readonly isDataBack: boolean }
   /** True for a backup or collection of which no command may be deleting data, or running on a silent host. */
@@ -43,7 +45,7 @@ export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: stri
 export type RunState = { readonly why: string } & (
   | { readonly is: 'running' | 'resumable' | 'finished' | 'replaced' | 'withoutCopy' | 'unknown' }
   | { readonly is: 'waiting'; readonly hosts: readonly HostName[] }
-  | { readonly is: 'outdated'; readonly cause: OutdatingCause }
+  | { readonly is: 'outdated'; readonly cause: OutdatingCause; readonly hasWorkToKeep?: true }
   | { readonly is: 'toAbandon' }
   | { readonly is: 'resumedElsewhere'; readonly host: HostName }
   | { readonly is: 'drill'; readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
@@ -72,7 +74,8 @@ export function judgeRun(evidence: RunEvidence): RunState {
   const why = cause && evidence[cause]
   if (why !== undefined && mayRestoreTwice(evidence))
     return { is: 'toAbandon', why: `${why}, and a new plan may take restored data back to the backup again` }
-  if (cause && why !== undefined && isNewPlanAccepted !== false) return { is: 'outdated', cause, why }
+  if (cause && why !== undefined && isNewPlanAccepted !== false)
+    return { is: 'outdated', cause, why, ...(evidence.hasWorkToKeep && { hasWorkToKeep: true }) }
   if (hosts.length > 0 && evidence.isRecoveryDue === true)
     return { is: 'toAbandon', why: `${silence}, and its locks keep the recovery from starting` }
   if (hosts.length > 0) return waiting
@@ -100,10 +103,10 @@ export function adviseOnRun(
   state: RunState,
   { id, file, runsDir, fromHost }: RunAddress,
 ): AdvisedCommand | undefined {
-  const onRun = (verb: string, host = fromHost, replan = false): AdvisedCommand => ({
+  const onRun = (verb: string, host = fromHost, newPlan = {}): AdvisedCommand => ({
     verb,
     ...(host === undefined ? { subject: id } : { file }),
-    flags: { fromHost: host, runsDir, replan },
+    flags: { fromHost: host, runsDir, replan: false, ...newPlan },
   })
   switch (state.is) {
     case 'resumable':
@@ -112,7 +115,11 @@ export function adviseOnRun(
     case 'resumedElsewhere':
       return onRun('resume', state.host)
     case 'outdated':
-      return onRun('resume', fromHost, true)
+      return onRun(
+        'resume',
+        fromHost,
+        state.cause === 'edited' && state.hasWorkToKeep ? { edited: true } : { replan: true },
+      )
     case 'replaced':
     case 'toAbandon':
       return onRun('abandon')

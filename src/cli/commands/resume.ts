@@ -17,7 +17,11 @@ import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { confirmFetchedWork } from '../../workflow/runs/fetchedWork.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { explainLostData, recordRegistryWipeBeforeResume } from '../../workflow/runs/lostData.ts'
-import { listUnfinishedSteps, replayJournal } from '../../workflow/runs/openCommands.ts'
+import {
+  listUnfinishedSteps,
+  mayHaveStepsStillRunning,
+  replayJournal,
+} from '../../workflow/runs/openCommands.ts'
 import {
   findMovedBranches,
   hasPlaybookChanged,
@@ -43,7 +47,8 @@ import { parseWaiver, requireWaivable } from '../../workflow/runs/waivers.ts'
 import { readVerdictAfterRun } from '../../workflow/status/verdictAfterRun.ts'
 import { createRemedyConsultant } from '../../workflow/status/consult.ts'
 import { finishRunWithNewPlan, createDryRunReplanner } from './replan.ts'
-import { prepareContinuation } from '../../workflow/runs/continuation.ts'
+import { prepareContinuation, requireEditableRun } from '../../workflow/runs/continuation.ts'
+import { type Assumptions, settleOpenSteps } from '../../workflow/runs/settleSteps.ts'
 import { readBackupsQuietly } from '../../workflow/backups/backups.ts'
 import { releaseAfterResume } from '../../workflow/backups/inUse.ts'
 import { reportRisksOfRun } from '../../workflow/apply/reportRisks.ts'
@@ -105,7 +110,10 @@ async function resumeRun(
   if (judgeRun(folderEvidence).is === 'finished') return concludeFinishedRun(storedRun, args, io)
   await requireResumable(storedRun, folderEvidence, io)
   const isEdited = await hasPlaybookChanged(storedRun, io)
-  if (isEdited) await requireResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
+  const edited = isEdited
+    ? await explainEditedSteps(storedRun, io, assume?.done ? assume.step : undefined)
+    : undefined
+  await requireResumable(storedRun, { edited }, io)
   await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
   const { runtime, sessions, refs } = await connectToContinueRun(origin, plan, io)
@@ -210,13 +218,31 @@ async function continueWithEditedPlaybook(
   const folderEvidence = readFolderEvidence(run)
   if (judgeRun(folderEvidence).is === 'finished') return concludeFinishedRun(run, args, io)
   await requireResumable(run, folderEvidence, io)
-  const { continuation, lines } = await prepareContinuation(run, startAt, io)
+  requireEditableRun(run, io)
+  const assumed = parseAssumptions(args.assume, run)
   // The finished steps count only if no other run has changed the hosts since, and none was reinstalled.
   const { runtime, sessions } = await connectToContinueRun(run.origin, run.plan, io)
-  const hostEvidence = await readHostEvidence(run, { runtime, sessions }).finally(() => sessions.closeAll())
-  await requireResumable(run, hostEvidence, io)
+  const journal = await readHostEvidence(run, { runtime, sessions })
+    .then(hostEvidence => requireResumable(run, hostEvidence, io))
+    .then(() => settleOpenSteps(run, assumed, sessions, io))
+    .finally(() => sessions.closeAll())
+  const { continuation, lines } = await prepareContinuation(run, journal, startAt, io)
   io.err(`${lines.join('\n')}\n`)
   return finishRunWithNewPlan({ ...args, continuation }, run, io)
+}
+
+/** With `--edited`, `--assume` takes a list, since nothing is added to the old run's journal. */
+function parseAssumptions(flag: string | undefined, { at, plan }: StoredRun): Assumptions {
+  const entries = (flag?.split(',') ?? []).map(entry => {
+    const [, id = '', ending] = /^(.+)=(done|not-done)$/.exec(entry) ?? []
+    if (plan.steps.some(step => step.id === id)) return [id, ending === 'done'] as const
+    throw new CommandError(
+      'usage',
+      `--assume cannot be '${entry}'`,
+      `write STEP=done or STEP=not-done, with a step of run ${at.id}`,
+    )
+  })
+  return new Map(entries)
 }
 
 const isRescueOrAlwaysStep = ({ cleanup }: Step): boolean => cleanup !== undefined
@@ -241,7 +267,7 @@ async function requireResumable(run: StoredRun, evidence: RunEvidence, io: Io): 
 
 async function releaseLocksThatWouldBlockNextApply(run: StoredRun, state: RunState, io: Io): Promise<void> {
   const wasPlaybookEdited = state.is === 'outdated' && state.cause === 'edited'
-  if (wasPlaybookEdited) await releaseRun(run, 'failed', io)
+  if (wasPlaybookEdited && !mayHaveStepsStillRunning(run)) await releaseRun(run, 'failed', io)
   const wasReplacedByLocalRun = state.is === 'replaced' && findReplacingRun(run.at) !== undefined
   if (wasReplacedByLocalRun) await releaseRun(run, 'replaced', io)
 }
@@ -269,7 +295,7 @@ type RunToResume = { readonly storedRun: StoredRun } & Pick<LockedRun, 'assume'>
 
 async function selectRunToResume(args: ResumeArgs, runsDir: string, io: Io): Promise<RunToResume> {
   const { run, step, assume, fromHost } = args
-  if (fromHost !== undefined || assume === undefined)
+  if (fromHost !== undefined || assume === undefined || args.edited)
     return { storedRun: await loadOrFetchRun('resume', { run, fromHost }, runsDir, io) }
   const [, stepInFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []
   if (ending === undefined)

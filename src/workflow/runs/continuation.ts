@@ -8,7 +8,12 @@ import type { Run } from '../../run/fold.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { joinFirstNames } from '../../views/lists.ts'
 import { compileEditedPlaybook } from './editedSteps.ts'
-import { listFinishedCustomSteps, replayJournal, listStepsFinishedBefore } from './openCommands.ts'
+import {
+  isCleanupCutOff,
+  listFinishedCustomSteps,
+  replayJournal,
+  listStepsFinishedBefore,
+} from './openCommands.ts'
 import { formatRunArgument, getVerb, readPlanningFacts, type StoredRun } from './runFolder.ts'
 import { playbookFact } from '../../steps/language/playbookFacts.ts'
 
@@ -22,16 +27,15 @@ const nameSteps = (steps: readonly Step[]): string =>
 
 /**
  * Returns what the new plan takes over, and the lines that describe the edit.
- * @throws CommandError if it is not certain which steps have finished
+ * @param journal the run's state once its open steps are settled
  */
 export async function prepareContinuation(
   run: StoredRun,
+  journal: Run,
   repeatsFrom: string | undefined,
   io: Io,
 ): Promise<{ readonly continuation: Continuation; readonly lines: readonly string[] }> {
   const { at, plan } = run
-  const journal = replayJournal(run)
-  requireKnownProgress(run, journal, io)
   const finished = listFinishedCustomSteps(plan, journal)
   const facts = readPlanningFacts(at)
   const answers = [...(facts ?? [])].filter(
@@ -78,21 +82,17 @@ function listFinishedDrains({ steps }: Plan, journal: Run): readonly Step[] {
   return steps.filter(({ id, kind }) => kind === 'steps.drain' && isDone(id.replace(/-out$/, '-back')))
 }
 
-function requireKnownProgress({ at, plan, origin }: StoredRun, journal: Run, io: Io): void {
+export function requireEditableRun(run: StoredRun, io: Io): void {
+  const { at, plan, origin } = run
   const resume = `runbook resume ${formatRunArgument(at, io.cwd)}`
   // A rollback has no inputs.
   if (getVerb(origin) !== 'apply' || origin.inputs === undefined)
     throw new CommandError('usage', `--edited continues an \`apply\`, and run ${at.id} is none`, resume)
-  // A command that its time limit has ended has not finished. Any other in doubt may have.
-  const unknown = plan.steps.filter(({ id }) => {
-    const { state, sent, failure } = journal.steps.get(id) ?? {}
-    return sent === true || state === 'running' || (state === 'in-doubt' && failure?.why !== 'timeout')
-  })
-  if (unknown.length > 0)
+  if (isCleanupCutOff(plan, replayJournal(run)))
     throw new CommandError(
       'refused',
-      `run ${at.id} was interrupted, and it is not known whether ${nameSteps(unknown)} finished`,
-      `nothing was changed. A plain resume finds that out, and follows the original plan\nnext: ${resume}`,
+      `run ${at.id} was interrupted while it cleaned up after a failure`,
+      `nothing was changed. A plain resume finishes only that cleanup; add --edited afterwards\nnext: ${resume}`,
     )
 }
 

@@ -10,13 +10,17 @@ import { listLeavingMachinesOfPlan, withLeavingMachines } from '../observe/leavi
 import { applyMayFailFlag } from '../observe/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import { compilePlanOffline } from '../observe/observation.ts'
-import { listUnfinishedSteps } from './openCommands.ts'
+import { isCleanupCutOff, listUnfinishedSteps, replayJournal } from './openCommands.ts'
 import { readPlanningFacts, type StoredRun } from './runFolder.ts'
 import type { Facts } from '../../plan/fact.ts'
 
 /** Lists the unfinished steps of an `apply` that the playbook no longer has, or that it would now do differently. */
 export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise<readonly Step[]> {
-  const unfinished = listUnfinishedSteps(run).filter(({ barrier }) => !barrier)
+  const journal = replayJournal(run)
+  const onlySteps = isCleanupCutOff(run.plan, journal) ? journal.cleanup?.steps : undefined
+  const unfinished = listUnfinishedSteps(run).filter(
+    ({ id, barrier }) => !barrier && (onlySteps?.includes(id) ?? true),
+  )
   const current = await compileEditedPlaybook(run, io)
   if (current === undefined) return unfinished
   const currentSteps = new Map(current.steps.map(step => [step.id, step]))

@@ -56,12 +56,28 @@ export function listFailedMeasurements({ steps }: Plan, journal: Run): readonly 
   return steps.filter(({ id }) => ids.has(id))
 }
 
+/** A command that its time limit has ended has not finished. Any other in doubt may have. */
+export const mayHaveFinishedUnseen = ({ state, sent, failure }: StepRun): boolean =>
+  sent === true || state === 'running' || (state === 'in-doubt' && failure?.why !== 'timeout')
+
+/** True if the run was killed while it cleaned up after a failure. A resume then only finishes that cleanup. */
+export function isCleanupCutOff({ steps }: Plan, journal: Run): boolean {
+  const hasHalted = steps.some(({ id, mayFail }) => !mayFail && journal.steps.get(id)?.failure !== undefined)
+  return journal.cleanup !== undefined && journal.outcome === undefined && hasHalted
+}
+
 /** Outside a procedure, a new `apply` finds a step with a goal done, unless it stops a unit that has been started again. */
 export function wouldApplyRepeatWork(plan: Plan, journal: Run): boolean {
   const isAction = ({ opaque, goal }: Step): boolean =>
     opaque === true || goal.some(({ is }) => isObject(is) && is['active'] === false)
+  const mayHaveActed = (step: Step): boolean => {
+    const progress = journal.steps.get(step.id)
+    const isUnrepeatable = isPlaybookAction(step) && step.inDoubt === 'ask'
+    return isUnrepeatable && progress !== undefined && mayHaveFinishedUnseen(progress)
+  }
   return (
     plan.continues !== undefined ||
+    plan.steps.some(mayHaveActed) ||
     listFinishedChanges(plan, journal).some(step => plan.procedure === true || isAction(step))
   )
 }
@@ -128,7 +144,7 @@ function mayOpBeRunningOnHost(opIndex: number, progress: StepRun): boolean {
   return firstUnfinishedOp !== undefined && opIndex >= firstUnfinishedOp
 }
 
-function getStepNameOfJobOnHost(
+export function getStepNameOfJobOnHost(
   { at, past }: RunWithJournal,
   step: Step,
   opIndex: number,

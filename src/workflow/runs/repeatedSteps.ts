@@ -17,7 +17,12 @@ import { joinFirstNames } from '../../views/lists.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Observation } from '../observe/observation.ts'
 import { listOpenApplies, type OpenApply } from './openApplies.ts'
-import { listFinishedChanges, replayJournal, listStepsFinishedBefore } from './openCommands.ts'
+import {
+  listFinishedChanges,
+  mayHaveFinishedUnseen,
+  replayJournal,
+  listStepsFinishedBefore,
+} from './openCommands.ts'
 
 interface NewApply {
   readonly runsDir: string
@@ -70,9 +75,8 @@ const isCustomChange = (step: Step): boolean =>
 function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId> {
   const journal = replayJournal(run)
   const interrupted = run.plan.steps.filter(({ id, inDoubt }) => {
-    const { state, touched, failure } = journal.steps.get(id) ?? {}
-    const isOpen = state === 'running' || (state === 'in-doubt' && failure?.why !== 'timeout')
-    return isOpen && touched === true && inDoubt === 'ask'
+    const progress = journal.steps.get(id)
+    return inDoubt === 'ask' && progress !== undefined && mayHaveFinishedUnseen(progress)
   })
   const changes = [...listFinishedChanges(run.plan, journal), ...interrupted]
   const remaining = changes.filter(step => !step.cleanup && !undoSteps.has(getUndoId(step)))

@@ -6,7 +6,7 @@ import { errorMessage } from '../../hosts/errors.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
-import type { FactRef, HostName, Step } from '../../plan/step.ts'
+import type { FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import { parseStored } from '../../plan/stored.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
@@ -16,7 +16,7 @@ import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { joinFirstNames } from '../../views/lists.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
 import { isIdOfExecCommand } from './lock.ts'
-import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
+import { listUnfinishedSteps, replayJournal, wouldApplyRepeatWork } from './openCommands.ts'
 import { describeEdit, hasRestoredAllSelectedData, isRestoreOfSelectedData } from './outdated.ts'
 import type { RunConnection } from './reconnect.ts'
 import { findReplacingRun, getVerb, type StoredRun } from './runFolder.ts'
@@ -51,6 +51,10 @@ export function readFolderEvidence(run: StoredRun): RunEvidence {
     ...(replaced && { replaced }),
     ...(otherVersion && { otherVersion }),
     ...(isDone && { finished: `${at.id} is done already` }),
+    hasWorkToKeep:
+      !isOtherVersion &&
+      getVerb(run.origin) === 'apply' &&
+      wouldApplyRepeatWork(run.plan, replayJournal(run)),
     ...(isRestoreOfSelectedData(run) && {
       namedRestore: { isDataBack: hasRestoredAllSelectedData(run, replayJournal(run)) },
     }),
@@ -61,16 +65,23 @@ function describeReplacement(id: string, successor: string): string {
   return `run ${id} was replaced or rolled back by run ${successor}`
 }
 
-/** Describes how an edit of the playbook has changed the unfinished steps of a failed run. Call it only after an edit. */
-export async function explainEditedSteps(run: StoredRun, io: Io): Promise<string | undefined> {
-  const { origin, past } = run
-  const last = past.events.at(-1)
-  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(run)
-  // Only a failed `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
+/**
+ * Describes how an edit of the playbook has changed the unfinished steps of a run. Call it only after an edit.
+ * @param assumedDone a step that the operator has declared done, and that therefore does not run
+ */
+export async function explainEditedSteps(
+  run: StoredRun,
+  io: Io,
+  assumedDone?: StepId,
+): Promise<string | undefined> {
+  const { origin } = run
+  // Only an `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
   // they are half done. Another build of runbook may compile the same playbook differently, so its runs cannot be compared.
-  const canComparePlans = hasFailed && getVerb(origin) === 'apply' && origin.build === describeVersion()
+  const canComparePlans = getVerb(origin) === 'apply' && origin.build === describeVersion()
   if (!canComparePlans) return undefined
-  const editedIds = (await listEditedUnfinishedSteps(run, io)).map(({ id }) => id)
+  const editedIds = (await listEditedUnfinishedSteps(run, io))
+    .map(({ id }) => id)
+    .filter(id => id !== assumedDone)
   if (editedIds.length === 0) return undefined
   return `${describeEdit(run)}, and a resume would repeat the old plan for ${joinFirstNames(editedIds, 1)}`
 }

@@ -5,7 +5,7 @@ import { adviseOnRun, type RunState } from '../../diagnosis/run.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { getRunAddress, adviseAfterFailedApply } from './outdated.ts'
 import type { StoredRun } from './runFolder.ts'
-import { replayJournal } from './openCommands.ts'
+import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 
 /**
  * Builds the error for a run that cannot go on as it is.
@@ -19,13 +19,14 @@ export function createRunRefusal(
   stateAfterTryingNewPlan = state,
 ): CommandError {
   const address = getRunAddress(run, io.cwd)
-  // The locks of an edited run have been released, so any command can make its new plan.
   const isEdited = state.is === 'outdated' && state.cause === 'edited'
+  // The locks of an edited run have been released unless a step is open, so any command can make its new plan.
+  const isReleased = isEdited && !mayHaveStepsStillRunning(run)
   const afterEdit =
     stateAfterTryingNewPlan.is === 'outdated'
       ? adviseAfterFailedApply(run, replayJournal(run), io.cwd)
       : undefined
-  const advised = isEdited
+  const advised = isReleased
     ? afterEdit
     : stateAfterTryingNewPlan.is !== 'replaced' && adviseOnRun(stateAfterTryingNewPlan, address)
   const next = formatCommand(advised || { verb: 'status', file: address.file })

@@ -1,0 +1,128 @@
+/** Finds out what has become of the custom steps of an interrupted run. It asks the hosts for their jobs, and starts none. */
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import { isPlaybookAction } from '../../plan/effects.ts'
+import type { Step, StepId } from '../../plan/step.ts'
+import type { Run, StepRun } from '../../run/fold.ts'
+import { readLeases } from '../../run/leaseState.ts'
+import type { Sessions } from '../../run/runtime.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { requireReachable } from '../observe/readHosts.ts'
+import { hasHolderExited, HostLocked } from './lock.ts'
+import { getStepNameOfJobOnHost, mayHaveFinishedUnseen, replayJournal } from './openCommands.ts'
+import { getRunAddress } from './outdated.ts'
+import type { StoredRun } from './runFolder.ts'
+import { listHostsToLock } from './runLocked.ts'
+import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
+
+/** The operator's word on whether steps are done. */
+export type Assumptions = ReadonlyMap<StepId, boolean>
+
+type Ending = 'finished' | 'unfinished' | 'unknown'
+
+/**
+ * Waits for the run's commands, and returns the journal's state with the steps that have finished unseen.
+ * @throws CommandError if the run is still in progress, or if only a person can tell whether a step has finished
+ */
+export async function settleOpenSteps(
+  run: StoredRun,
+  assumed: Assumptions,
+  sessions: Sessions,
+  io: Io,
+): Promise<Run> {
+  const journal = replayJournal(run)
+  for (const id of assumed.keys()) requireUnknownStepOutcome(run, id)
+  await requireRunStopped(run, sessions)
+  await requireNoRunningCommands(run, sessions, { announceWait: io.err })
+  // A host's copy of a killed run may lack the last seconds.
+  const mayLackEvents = run.origin.fetched !== undefined && journal.outcome === undefined
+  const steps = new Map(journal.steps)
+  const unknown: Step[] = []
+  const passed = new Set<StepId>()
+  const haveNeedsEnded = ({ needs }: Step): boolean =>
+    needs.every(id => steps.get(id)?.state === 'done' || passed.has(id))
+  for (const step of run.plan.steps) {
+    const progress = steps.get(step.id)
+    if (!progress || progress.state === 'done') continue
+    const isAsked = mayHaveFinishedUnseen(progress) || (mayLackEvents && haveNeedsEnded(step))
+    if (!isAsked) continue
+    // A new plan reads the goal of any other step, or may repeat it.
+    if (!isPlaybookAction(step) || step.inDoubt === 'repeat') passed.add(step.id)
+    else {
+      const ending = assumed.has(step.id) ? undefined : await askHowStepEnded(run, step, progress, sessions)
+      if (ending === 'unknown') unknown.push(step)
+      if (ending === 'finished' || assumed.get(step.id))
+        steps.set(step.id, { ...progress, state: 'done', how: 'changed' })
+    }
+  }
+  if (unknown.length > 0) throw createDoubtError(run, unknown, assumed, io)
+  return { ...journal, steps }
+}
+
+/** The journal of a run in progress would be outdated before the new plan begins. */
+async function requireRunStopped({ at, plan }: StoredRun, sessions: Sessions): Promise<void> {
+  const { leases } = await readLeases(listHostsToLock(plan), sessions)
+  const alive = leases.find(
+    ({ state, holder }) => state === 'held' && holder?.run === at.id && !hasHolderExited(holder),
+  )
+  if (alive) throw new HostLocked(alive)
+}
+
+async function askHowStepEnded(
+  run: StoredRun,
+  step: Step,
+  progress: StepRun,
+  sessions: Sessions,
+): Promise<Ending> {
+  const attempt = progress.state === 'waiting' ? { ...progress, sent: true as const } : progress
+  let hasBegun = progress.touched || progress.sent === true
+  let isComplete = true
+  for (const [index, op] of step.run.entries()) {
+    if (progress.ended.includes(index)) continue
+    isComplete = false
+    if (!('exec' in op)) continue
+    const host = op.on ?? step.host
+    const job = getStepNameOfJobOnHost(run, step, index, attempt)
+    const options = {
+      job,
+      timeoutMs: op.timeoutSeconds * 1000,
+      onLine: () => undefined,
+      attachOnly: true,
+    } as const
+    const exit = await sessions
+      .to(host)
+      .then(session => session.exec({ argv: ['true'], env: {} }, options))
+      .catch((error: unknown) => {
+        if (error instanceof Unreachable) requireReachable({ unreachable: new Map([[host, error]]) })
+        throw error
+      })
+    if (exit.code === undefined) return hasBegun ? 'unknown' : 'unfinished'
+    if (exit.code !== 0) return 'unfinished'
+    hasBegun = true
+    isComplete = true
+  }
+  if (isComplete) return 'finished'
+  return hasBegun ? 'unknown' : 'unfinished'
+}
+
+function createDoubtError(
+  run: StoredRun,
+  unknown: readonly Step[],
+  assumed: Assumptions,
+  io: Io,
+): CommandError {
+  const { id, runsDir } = getRunAddress(run, io.cwd)
+  const formatResume = (isDone: boolean): string => {
+    const all = [...assumed, ...unknown.map(step => [step.id, isDone] as const)]
+    const assume = all.map(([step, done]) => `${step}=${done ? 'done' : 'not-done'}`).join()
+    return formatCommand({ verb: 'resume', subject: id, flags: { runsDir, edited: true, assume } })
+  }
+  const titles = unknown.map(({ title }) => `'${title}'`).join(', ')
+  return new CommandError(
+    'inDoubt',
+    sanitizeOutput(`run ${id} was interrupted, and the hosts cannot tell whether ${titles} finished`),
+    `nothing was changed. Look at the hosts, and say for each step whether it is done or has to run again:\n  ${formatResume(true)}\n  ${formatResume(false)}`,
+  )
+}
