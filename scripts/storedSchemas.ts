@@ -221,6 +221,7 @@ const runOrigin = object(
   {
     ...{ tool: version, winds: listOf(word), mayFail: number, set: listOf(text), by: planCommand },
     approvalBranches: listOf(text),
+    risks: listOf(object({ code: word, message: text }, { help: text })),
     reviewed: object({
       commit: text,
       facts: listOf({ type: 'array' }),

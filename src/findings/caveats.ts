@@ -66,7 +66,7 @@ export const caveatDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A key or group that the playbook has dropped stays, because this login needs it',
-    why: 'runbook removes the SSH keys and groups that it has added once the playbook drops them. It keeps a key with which this machine can log in as that user, and a group that sudo or sshd asks of that user, because the next run could not reach the host otherwise.',
+    why: 'runbook removes the SSH keys and groups that it has added once the playbook drops them. It keeps a key with which this machine can log in as that user, and a group that sudo or sshd asks of that user, because the next run could not reach the host otherwise. `apply` does its other work, and then exits with 21, since the key or group is still valid.',
     fix: 'Apply as another user, or with another key under `ssh.identityFile`. Or put the key or group back into the playbook.',
   },
   RB1602: {

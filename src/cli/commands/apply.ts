@@ -9,6 +9,7 @@ import { products } from '../../procedures/catalog/products.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
+import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
 import { listRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
@@ -35,7 +36,12 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly toleratesRisks?: boolean
 }
 
-export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
+/** A command that tolerates risks reports them itself. */
+export function apply(args: ApplyArgs, io: Io): Promise<number> {
+  return args.toleratesRisks ? planAndApply(args, io) : reportingRisks('the apply', args, io, planAndApply)
+}
+
+async function planAndApply(typed: ApplyArgs, io: Io): Promise<number> {
   const args = mergeSelectionFlags(typed, io.cwd)
   if (!args.dryRun && !args.yes && !io.interactive) {
     throw new CommandError(

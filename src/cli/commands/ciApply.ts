@@ -76,7 +76,8 @@ export async function ciApply(args: CiApplyArgs, jobIo: Io): Promise<number> {
   const seconds = (io.clock.now() - startMs) / 1000
   const verdict = await readVerdictInTime(quiet => loadValidPlaybook(file, quiet), io)
   const outcome = describeJobEnding({ ...ending, seconds, verdict }, file, commit)
-  if (merge) await publishOutcome(merge, outcome, ending.result === exits.ok).catch(warn)
+  const isApplied = ending.result === exits.ok || ending.result === exits.atRisk
+  if (merge) await publishOutcome(merge, outcome, isApplied).catch(warn)
   io.err(`${file}: ${outcome.headline}\n`)
   const { result } = ending
   if (typeof result !== 'number')

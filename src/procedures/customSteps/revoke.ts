@@ -1,4 +1,5 @@
 /** Removes the SSH keys and groups that the playbook once added to users, and no longer has. */
+import { isAccepted } from '../../compile/accept.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -137,7 +138,9 @@ export function checkWhatLoginStillNeeds(topology: Topology, facts: Facts): read
         const message = `the playbook has dropped ${describeAddition(addition)} of ${dropped.name}, but it stays, because this login may need it`
         const help =
           "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
-        return createFinding('RB1601', ['steps'], message, help, dropped.host)
+        const warning = createFinding('RB1601', ['steps'], message, help, dropped.host)
+        // An error would refuse the apply that removes the other keys.
+        return isAccepted(topology, warning.code) ? warning : { ...warning, isRisk: true as const }
       })
   })
 }

@@ -44,9 +44,9 @@ export async function reportingRisks<Args extends RunArgs>(
   return args.dryRun ? code : reportRisks(code, work, findings, io)
 }
 
-/** The same for a command that makes no plan, and so knows only the risks of its run's playbook. */
+/** The same for a command that makes no plan, and so knows only the risks of its run and that run's playbook. */
 export async function reportRisksOfRun(code: number, work: string, run: StartedRun, io: Io): Promise<number> {
   if (code !== exits.ok || io.isStage) return code
   const playbook = await tryLoadPlaybookOfRun(run, io)
-  return reportRisks(code, work, playbook?.findings ?? [], io)
+  return reportRisks(code, work, [...(playbook?.findings ?? []), ...(run.origin.risks ?? [])], io)
 }

@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits } from '../../adapters/terminal/exit.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
+import { listRisks } from '../../findings/finding.ts'
 import { listApprovalBranches } from '../approvals/approvals.ts'
 import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { releaseRun } from '../runs/lock.ts'
@@ -48,6 +49,7 @@ function createRun({ request, hosts, report: { plan }, saved, args, io }: Planne
   const facts = command === undefined ? withoutSecretFacts(products, observation.facts) : undefined
   const { mergedCommit: commit } = args
   const approvalBranches = listApprovalBranches(args, io)
+  const risks = command || playbook.topology.toleratesRisks ? [] : listRisks(observation.findings)
   const origin: RunOrigin = {
     format: 'runbook.run/1',
     playbook: playbook.path,
@@ -57,6 +59,7 @@ function createRun({ request, hosts, report: { plan }, saved, args, io }: Planne
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
     ...(command && { by: command }),
+    ...(risks.length > 0 && { risks }),
     ...(approvalBranches.length > 0 && { approvalBranches }),
     ...(args.continues && { winds: args.continues }),
     ...(commit && facts && { reviewed: { commit, facts: [...facts], present: saved.present } }),

@@ -83,6 +83,11 @@ function describeRun(
   const { steps, outcome } = replayJournal(run)
   const changes = pluralize([...steps.values()].filter(({ how }) => how === 'changed').length, 'change')
   const name = `${isContinued ? 'This job has continued run' : 'The run is'} ${renderInlineCode(run.at.id)}.`
+  if (result === exits.atRisk)
+    return {
+      headline: `applied, with ${changes}, but a risk remains`,
+      details: [`${name} The job's log names the risk.`],
+    }
   if (result === exits.ok) {
     const hasChanged = [...steps.values()].some(({ how }) => how === 'changed')
     return hasChanged || isContinued

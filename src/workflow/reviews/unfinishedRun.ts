@@ -128,7 +128,7 @@ export function storeDerivedRun(
   { plan }: SavedPlan,
   approvalBranch: string,
 ): void {
-  const { tool, reviewed } = copy.origin
+  const { tool, reviewed, risks } = copy.origin
   const { topology, set } = playbook
   const origin: RunOrigin = {
     format: 'runbook.run/1',
@@ -141,6 +141,7 @@ export function storeDerivedRun(
     approvalBranches: [approvalBranch],
     inputs: { playbook: playbook.digest, branches: [] },
     ...(reviewed && { reviewed }),
+    ...(risks && { risks }),
   }
   storeFetchedRun(runsDir, copy.id, { plan, origin, journal: copy.journal })
 }

@@ -18,6 +18,7 @@ import { describeVersion, packageVersion } from '../../adapters/terminal/package
 import { requireSupportedPlatform } from '../../adapters/terminal/platform.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Facts } from '../../plan/fact.ts'
+import type { StoredFinding } from '../../plan/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Digest, FactRef, HostName, Json, Plan } from '../../plan/step.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
@@ -48,6 +49,8 @@ export interface RunOrigin {
   readonly set?: readonly string[]
   /** The git branches whose approval rules the plan had to meet. So must every new plan that finishes the run. */
   readonly approvalBranches?: readonly string[]
+  /** The risks that an `apply` leaves on the hosts, which its resume reports too. */
+  readonly risks?: readonly StoredFinding[]
   /** The command that made the plan. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
   /** Fingerprints of the plan's inputs, to detect later edits. Rollbacks, migrations and runs of older versions have none. */

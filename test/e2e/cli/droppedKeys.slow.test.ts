@@ -1,5 +1,6 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { captureIo } from './captureIo.ts'
@@ -13,11 +14,11 @@ describe.skipIf((noHostOnLoopback ?? whyMissing('sudo')) !== undefined)(
   { timeout: 120_000 },
   () => {
     const { folder, at, writePlaybook, readLoginKey } = useHostOnLoopback()
-    async function run(file: string, flags: object = {}): Promise<string> {
+    async function run(file: string, flags: object = {}, expected = 0): Promise<string> {
       const captured = captureIo(folder)
       const code = await apply({ ...RUNNING, file, ...flags }, captured.io).catch(String)
       const text = (captured.out + captured.err).replaceAll(/\s+/g, ' ')
-      expect(code, text).toBe(0)
+      expect(code, text).toBe(expected)
       return text
     }
     const readKeys = (name: string) =>
@@ -67,9 +68,10 @@ describe.skipIf((noHostOnLoopback ?? whyMissing('sudo')) !== undefined)(
       writeFileSync(at('etc/shadow'), readFileSync(at('etc/shadow'), 'utf8').replace('deploy:!', 'deploy:*'))
 
       const dropped = [{ user: { name: 'deploy' } }]
-      expect(await run(writePlaybook(dropped, 'login', { user: 'deploy', sudo: 'nopasswd' }))).toContain(
-        'RB1601',
-      )
+      const asDeploy = writePlaybook(dropped, 'login', { user: 'deploy', sudo: 'nopasswd' })
+      expect(await run(asDeploy, {}, exits.atRisk)).toContain('risk[RB1601]')
+      appendFileSync(at(asDeploy), 'accept: [{ code: RB1601, reason: the key is replaced next }]\n')
+      await run(asDeploy)
       expect([readKeys('deploy'), readGroups('deploy')]).toEqual([[readLoginKey()], ['staff']])
       await run(writePlaybook(dropped, 'login'))
       expect([readKeys('deploy'), readGroups('deploy')]).toEqual([[], []])
