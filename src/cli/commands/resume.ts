@@ -10,7 +10,7 @@ import type { Step } from '../../plan/step.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { markAbandoned } from '../../workflow/runs/abandoned.ts'
-import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
+import { answerOpenQuestions, findRunToAnswer } from '../../workflow/runs/answerFlag.ts'
 import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
@@ -294,7 +294,9 @@ async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: I
 type RunToResume = { readonly storedRun: StoredRun } & Pick<LockedRun, 'assume'>
 
 async function selectRunToResume(args: ResumeArgs, runsDir: string, io: Io): Promise<RunToResume> {
-  const { run, step, assume, fromHost } = args
+  const { step, assume, fromHost } = args
+  const onlyAnswers = args.answer !== undefined && (assume ?? fromHost) === undefined
+  const run = args.run ?? (onlyAnswers ? findRunToAnswer(runsDir) : undefined)
   if (fromHost !== undefined || assume === undefined || args.edited)
     return { storedRun: await loadOrFetchRun('resume', { run, fromHost }, runsDir, io) }
   const [, stepInFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []

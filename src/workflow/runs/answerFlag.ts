@@ -4,16 +4,26 @@ import { localUserName } from '../../hosts/login/localUser.ts'
 import { getProperty } from '../../os/text.ts'
 import type { Runtime } from '../../run/runtime.ts'
 import { replayJournal } from './openCommands.ts'
-import { formatRunArgument, type StoredRun } from './runFolder.ts'
+import { findDefaultRunId, formatRunArgument, loadRun, type StoredRun } from './runFolder.ts'
+
+function readOpenQuestions(run: StoredRun): Map<string, string> {
+  const open = new Map<string, string>()
+  for (const [id, { failure }] of replayJournal(run).steps)
+    if (failure?.why === 'interrupted' && failure.unanswered !== undefined) open.set(id, failure.unanswered)
+  return open
+}
+
+/** Returns the id of the newest run. An answer cannot be meant for another playbook's run that has no open question. */
+export function findRunToAnswer(runsDir: string): string | undefined {
+  return findDefaultRunId(runsDir, id => readOpenQuestions(loadRun(runsDir, id)).size > 0)
+}
 
 /**
  * Gives the answer of `resume --answer` to the questions at which the run stopped, once each. The operator has seen no other
  * question, so a later pause is asked as usual.
  */
 export function answerOpenQuestions(runtime: Runtime, run: StoredRun, answer: 'yes' | 'no', io: Io): Runtime {
-  const open = new Map<string, string>()
-  for (const [id, { failure }] of replayJournal(run).steps)
-    if (failure?.why === 'interrupted' && failure.unanswered !== undefined) open.set(id, failure.unanswered)
+  const open = readOpenQuestions(run)
   if (open.size === 0)
     throw new CommandError(
       'usage',

@@ -304,7 +304,10 @@ export function requireWritableJournal({ id, folder, journal }: RunFolder): void
 const RECENT_RUNS_TO_SEARCH = 50
 
 /** Returns the id of the newest run. Throws if another playbook has an unfinished run, since the user may mean that one. */
-function findDefaultRunId(runsDir: string): string | undefined {
+export function findDefaultRunId(
+  runsDir: string,
+  mayBeMeant: (id: string) => boolean = () => true,
+): string | undefined {
   const startedIds = new Set(listRunIds(runsDir))
   const all = existsSync(runsDir) ? readdirSync(runsDir).sort() : []
   const ids = all.filter(id => startedIds.has(id) || existsSync(join(runsDir, id, 'run.json')))
@@ -315,7 +318,8 @@ function findDefaultRunId(runsDir: string): string | undefined {
   }
   const chosen = ids.at(-1)
   const others = [...latestByPlaybook].filter(
-    ([, id]) => id !== chosen && !isRunDoneAbandonedOrUnreadable(locateRunFolder(runsDir, id)),
+    ([, id]) =>
+      id !== chosen && !isRunDoneAbandonedOrUnreadable(locateRunFolder(runsDir, id)) && mayBeMeant(id),
   )
   if (chosen === undefined || others.length === 0) return chosen
   const named = others.map(([playbook, id]) => `${id} (${basename(playbook)})`).reverse()

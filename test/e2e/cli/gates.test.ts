@@ -96,6 +96,19 @@ describe('a pause', () => {
     await expectExit(site, APPLY, 0)
   })
 
+  it('takes its answer although another playbook has a failed run, unless that asks too', async () => {
+    const site = await open('', ['{ name: Sure, pause: Open }', release('one')])
+    const runOther = async (step: string, code: number): Promise<void> => {
+      writeFileSync(join(site.folder, 'other.yml'), `${HEAD.replace('own', 'other')}steps: [${step}]\n`)
+      await expectExit(site, 'runbook apply other.yml --yes', code)
+      await expectExit(site, APPLY, 19)
+    }
+    await runOther('{ name: Other, pause: Sure }', 19)
+    await expectExit(site, 'runbook resume --answer yes', 64)
+    await runOther(TYPO, 15)
+    await expectExit(site, 'runbook resume --answer yes', 0)
+  })
+
   it('is not asked for a change before it, unless it comes last', async () => {
     const last = '  - { name: Last, file: { path: /last, content: x } }\n'
     const site = await open('', [release('one'), `{ name: Sure, pause: Open }\n${last}`])
