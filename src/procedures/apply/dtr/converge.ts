@@ -107,7 +107,7 @@ function planDtrSteps(
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
   if (loginsFail) steps.push(...planLoginRepair({ topology, facts, after: needs() }, context))
-  // A port change takes a replica out of service, so lost replicas are replaced first.
+  // A change of ports or of UCP's address restarts replicas, so lost ones are replaced first.
   const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
   const memberIds = new Set(members.map(member => member.id))
   const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
@@ -119,12 +119,16 @@ function planDtrSteps(
     ? listAbsentReplicaIdsNotRunning(context).map(id => ({ ...UNSEEN_MEMBER, id }))
     : changes.unhealthyToRemove
   for (const { id } of deadMembers) memberIds.delete(id)
-  if (deadMembers.length > 0)
-    steps.push(buildRemoveReplicasStep(context, deadMembers, [contactReplica.id], needs()))
-  addInSequence(planLoginsAwayFromOldBalancerAddress(context))
-  if (!isShortOfReplicas) addInSequence(planPortChanges(context))
   // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.
   const upgradesFirst = hasMixedVersions && database === 'listed'
+  // To drain a running member, NGINX loads the playbook's configuration, which closes UCP's old address.
+  const drainsAmongJoins = upgradesFirst || changes.blockingMembers.length > 0
+  const loginMove = planLoginsAwayFromOldBalancerAddress(context, isShortOfReplicas && !drainsAmongJoins)
+  const drainContext = loginMove.afterJoins.length > 0 ? withoutNginx(context) : context
+  if (deadMembers.length > 0)
+    steps.push(buildRemoveReplicasStep(drainContext, deadMembers, [contactReplica.id], needs()))
+  addInSequence(loginMove.beforeJoins)
+  if (!isShortOfReplicas) addInSequence(planPortChanges(context))
   if (upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
   const joinContext = upgradesFirst ? withTargetVersion(context) : context
   if (changes.migrationOrder === 'first')
@@ -151,10 +155,11 @@ function planDtrSteps(
     if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id)) {
       const isReplacement = reusesRemovedIdOrAddress(changes, replica)
       steps.push(buildJoinReplicaStep(joinContext, replica, needs(), isReplacement, wipesLeftoverReplicas))
-      if (isReplacement) steps.push(...planUndrainInBalancers(joinContext, replica.host, needs()))
+      if (isReplacement) steps.push(...planUndrainInBalancers(drainContext, replica.host, needs()))
     }
     memberIds.add(replica.id)
   }
+  addInSequence(loginMove.afterJoins)
   if (isShortOfReplicas) addInSequence(planPortChanges(context))
   for (const member of changes.healthyToRemove) removeMember(joinContext, member)
   if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
@@ -167,6 +172,12 @@ function planDtrSteps(
     ),
     buildVerifyClusterStep(context, needs()),
   ]
+}
+
+/** Keeps steps from reloading NGINX while DTR's logins need its old configuration. It passes over a dead replica by itself. */
+function withoutNginx(context: DtrContext): DtrContext {
+  const { loadBalancer, ...topology } = context.topology
+  return loadBalancer?.kind === 'nginx' ? { ...context, topology } : context
 }
 
 /** True if the plan must start a DTR replica, or wait for it to become healthy, before other replicas can join. */

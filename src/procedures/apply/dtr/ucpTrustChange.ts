@@ -2,6 +2,7 @@ import type { StepPlanner } from '../../../compile/product.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Check, HostName, Step } from '../../../plan/step.ts'
+import { getUcpBalancerAddress } from '../../../products/balancer/ucpRoute.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import {
   findDangerToLoginAddress,
@@ -25,13 +26,16 @@ import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigu
 /** Heading in the printed plan for the steps that move UCP to a new certificate authority. */
 const section = "Another authority for UCP's certificates"
 
-/** Returns the context for steps that precede all joins and port changes, and so address the replicas as they are now. */
-function viewDtrAsItRunsNow(context: DtrContext): DtrContext | undefined {
+/**
+ * Returns the context for steps that precede all port changes, and so address the members as they are now.
+ * @param haveOthersJoined true to include the replicas that the plan joins
+ */
+function viewDtrAsItRunsNow(context: DtrContext, haveOthersJoined = false): DtrContext | undefined {
   const { requested: playbook, facts, changes } = context
   const { members, reportingReplica } = changes.membership
   const existingReplicas = playbook.dtr.replicas.flatMap(replica => {
     const member = members.find(({ id }) => id === replica.id)
-    if (!member || changes.unhealthyToRemove.includes(member)) return []
+    if (!member || changes.unhealthyToRemove.includes(member)) return haveOthersJoined ? [replica] : []
     return [{ ...replica, httpsPort: member.httpsPort ?? replica.httpsPort }]
   })
   const respondingReplica = existingReplicas.find(({ id }) => id === reportingReplica?.id)
@@ -52,18 +56,34 @@ export const planLoginsAheadOfJoins: StepPlanner = ({ topology, facts, after }) 
   return [{ ...step, id: `dtr.reconfigure@${step.host}:before-joins`, section: 'Logins to the registry' }]
 }
 
-/** Plans the steps that keep DTR's logins working while the balanced address that it uses goes away. */
-export function planLoginsAwayFromOldBalancerAddress(context: DtrContext): readonly Step[] {
+/**
+ * Plans the steps that keep DTR's logins working while the balanced address that it uses goes away.
+ * @param prefersJoinsFirst true if a restart before the joins would cost the database its quorum
+ */
+export function planLoginsAwayFromOldBalancerAddress(
+  context: DtrContext,
+  prefersJoinsFirst: boolean,
+): { readonly beforeJoins: readonly Step[]; readonly afterJoins: readonly Step[] } {
   const { requested: playbook, facts } = context
   const danger = findDangerToLoginAddress(playbook, facts)
+  // If the address stays the same, the danger is that it fails already. A new replica would not become healthy then.
+  const doesAddressChange =
+    findBalancerAddressUsedForLogins(playbook, facts) !== getUcpBalancerAddress(playbook.topology)
+  const joinsFirst = prefersJoinsFirst && doesAddressChange
   const runningDtr = danger && viewDtrAsItRunsNow(context)
-  if (!runningDtr) return []
+  if (!runningDtr) return { beforeJoins: [], afterJoins: [] }
   // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
   const repairLoginsIfBroken = buildFixLoginsStep(runningDtr, [])
   const willOldAddressStillAnswer = danger === 'stays-open-under-new-name'
-  if (willOldAddressStillAnswer) return [repairLoginsIfBroken]
-  const id = `dtr.reconfigure@${runningDtr.contactReplica.host}:no-balancer`
-  return [repairLoginsIfBroken, { ...buildBypassBalancerStep(runningDtr), id, section: DTR_SECTION }]
+  if (willOldAddressStillAnswer) return { beforeJoins: [repairLoginsIfBroken], afterJoins: [] }
+  const bypass = {
+    ...buildBypassBalancerStep(viewDtrAsItRunsNow(context, joinsFirst) ?? runningDtr),
+    id: `dtr.reconfigure@${runningDtr.contactReplica.host}:no-balancer`,
+    section: DTR_SECTION,
+  }
+  return joinsFirst
+    ? { beforeJoins: [repairLoginsIfBroken], afterJoins: [bypass] }
+    : { beforeJoins: [repairLoginsIfBroken, bypass], afterJoins: [] }
 }
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. They run after any upgrade. */

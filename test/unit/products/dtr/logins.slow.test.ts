@@ -9,6 +9,7 @@ import { balancerLoss } from '../../../../src/procedures/recover/balancerLoss.ts
 import { loginLoss } from '../../../../src/procedures/recover/loginLoss.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { quorumLoss } from '../../../../src/procedures/recover/quorumLoss.ts'
+import { findManagedBalancer } from '../../../../src/products/balancer/pools.ts'
 import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
@@ -18,6 +19,7 @@ import type { Simulator, Simulation } from '../../../../src/simulator/simulation
 import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { type Built, built, errors, recovered } from '../../procedures/recover/onSimulator.ts'
+import { wipeReplica } from '../rawDamage.ts'
 
 const BALANCED = 'https://ucp.example.com:8443'
 const M1 = 'https://198.51.100.11'
@@ -169,6 +171,22 @@ describe('no login fails when the balancer', () => {
     const { simulation, failedLogins } = await apply(copyCluster(), withFrontend(change))
     expect([getLoginUrl(simulation), failedLogins]).toEqual([url, 0])
   })
+
+  it.each(['haproxy', 'nginx'] as const)(
+    '(%s) stops serving UCP while a replica is lost, which joins before the others restart',
+    async kind => {
+      const withKind = (topology: Topology): Topology => ({
+        ...topology,
+        loadBalancer: { ...(findManagedBalancer(topology) ?? expect.fail()), kind },
+      })
+      const { simulation: before } = await apply(copyCluster(), withKind(cluster.topology))
+      wipeReplica(before, 'd2')
+      const { changed, failedLogins } = await apply(before, withKind(withFrontend()))
+      const restartsAndJoins = changed.filter(id => /^dtr\.(join|reconfigure)/.test(id))
+      expect(restartsAndJoins).toEqual(['dtr.join@d2', 'dtr.reconfigure@d1:no-balancer'])
+      expect(failedLogins).toBe(0)
+    },
+  )
 
   it('begins to serve UCP', async () => {
     const before = await apply(copyCluster(), withFrontend())
