@@ -20,6 +20,13 @@ export const isDtrCutOff = ({ dtr, groups: { balancers } }: Diagnosis): boolean 
   balancers.members.length > 0 &&
   balancers.members.every(({ state }) => state === 'silent')
 
+/** True if members of a pool need to be set up, and no edit would reach one that runs. */
+export function canPoolBeMended(d: Diagnosis, name: 'balancers' | 'registry'): boolean {
+  const wouldSpreadEdit =
+    d.isEditEntangled && listWanted(d.groups[name], 'up', 'faulty', 'outdated').length > 0
+  return onMove(name, 'start', 'rejoin', 'join')(d) && !wouldSpreadEdit
+}
+
 export const getLostPart = ({ data }: Diagnosis) => (data.is === 'lost' ? data.part : undefined)
 export const needsPerson = ({ data }: Diagnosis): boolean => data.is === 'lost' && 'explain' in data.wayBack
 export const isVolumeUnseen = ({ data }: Diagnosis): boolean =>
@@ -54,6 +61,9 @@ export const listHostsDroppedByDtr = ({ groups }: Diagnosis) =>
   groups.replicas.members.flatMap(({ host, isListed, state }) =>
     !isListed && state === 'silent' ? host : [],
   )
+/** `converge` joins replicas in turn, and so waits for one whose host is silent. */
+export const mustJoinBesideDroppedReplica = (d: Diagnosis): boolean =>
+  onMove('replicas', 'join')(d) && listHostsDroppedByDtr(d).length > 0
 export const listHostsDroppedOnlyByDtr = (d: Diagnosis) =>
   listHostsDroppedByDtr(d).filter(host => !d.unlisted.includes(host))
 export const listHostsToBringBack = (d: Diagnosis) =>

@@ -22,7 +22,7 @@ import {
   listServicesWithoutQuorum,
 } from './customServices.ts'
 import type { ClusterRecord } from './record.ts'
-import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
 import { findLostStorage } from './lostStorage.ts'
 import { findReplacedMembers } from './replacedMembers.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
@@ -109,7 +109,6 @@ export function diagnose(
     nodesInError: halted.filter(host => getHaltReason(facts, host) === 'error'),
     closedNodes: listClosedNodesToReport(topology, facts).filter(({ host }) => !isSilent(host)),
     areNodesReconnecting: halted.some(host => getHaltReason(facts, host) === 'pending'),
-    isSiteLost: isSiteLost(context),
     isUcpUnrepaired: findManagerWithUnrepairedUcp(topology, facts) !== undefined,
     ucpStarts: listUcpStartCommands(context),
     dtr: diagnoseDtr(context),

@@ -86,8 +86,6 @@ export interface Diagnosis {
   readonly nodesInError: readonly HostName[]
   readonly closedNodes: readonly ClosedNode[]
   readonly areNodesReconnecting: boolean
-  /** True if both a manager and a replica are silent. */
-  readonly isSiteLost: boolean
   /** True if the swarm was rebuilt from one manager, and UCP's databases still count on the lost ones. */
   readonly isUcpUnrepaired: boolean
   /** For each manager with stopped containers of UCP, the command that starts them. */

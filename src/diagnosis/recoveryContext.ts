@@ -11,9 +11,3 @@ export interface RecoveryContext {
   /** The record of what was applied, if more hosts were asked for it than the facts show. */
   readonly record?: ClusterRecord | undefined
 }
-
-/** True if both a manager and a replica of DTR are among the lost hosts. */
-export function isSiteLost({ topology: { ucp, dtr }, lost }: RecoveryContext): boolean {
-  const isManagerLost = lost.some(host => ucp?.managers.includes(host))
-  return isManagerLost && dtr?.replicas.some(({ host }) => lost.includes(host)) === true
-}

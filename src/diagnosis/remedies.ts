@@ -38,6 +38,8 @@ import {
   hasSilentVoter,
   maySilentHostHaveCluster,
   isInstalled,
+  canPoolBeMended,
+  mustJoinBesideDroppedReplica,
   describeRegistry,
   needsPerson,
   isAllHealthy,
@@ -60,12 +62,12 @@ const GETS_EDITED_STEPS =
 const INSTALLS_ANEW =
   'That creates a new, empty installation. If these hosts had data, restore a backup instead'
 
-const abandonLostSite: Omit<Remedy, 'when'> = {
-  repair: recover('dc-loss'),
-  say: () => 'continue with the remaining hosts',
-  givesUp: true,
-  alsoGivesUp: d => [...d.replaced.managers, ...(lacksQuorum(d, 'replicas') ? d.replaced.replicas : [])],
-}
+/** Runs `converge` for one group, which helps while the whole of it is refused or waits for a silent host. */
+const convergeGroup = (recipe: RecipeName, member: string, when: Remedy['when']): Remedy => ({
+  when,
+  repair: recover(recipe),
+  say: () => `set the ${member} up again`,
+})
 
 const replaceManager: Remedy = {
   when: d => onMove('managers', 'start', 'remove', 'wait')(d) && d.swarm !== 'absent',
@@ -174,10 +176,6 @@ const remedies: readonly Remedy[] = [
     say: d => `read \`journalctl -u docker\` on ${d.nodesInError.join(', ')}, and do not remove any node`,
   },
   { when: d => d.areNodesReconnecting, say: () => 'wait half a minute, and check again' },
-  {
-    ...abandonLostSite,
-    when: d => d.isSiteLost && !isDtrGone(d) && (mustRebuildSwarm(d) || d.dtr === 'lost'),
-  },
   // Every later row would wait for UCP in vain.
   {
     when: d => d.isUcpUnrepaired,
@@ -310,7 +308,6 @@ const remedies: readonly Remedy[] = [
   },
 
   // Losses that `apply` repairs too, unless their host is silent or the playbook is refused.
-  { ...abandonLostSite, when: d => d.isSiteLost && (d.dtr !== 'unknown' || lacksQuorum(d, 'replicas')) },
   {
     when: onMove('replicas', 'rejoin'),
     repair: recover('site-rejoin'),
@@ -325,7 +322,10 @@ const remedies: readonly Remedy[] = [
     givesUp: true,
   },
   {
-    when: d => onMove('replicas', 'start', 'remove', 'wait')(d) || onMove('workers', 'start')(d),
+    when: d =>
+      onMove('replicas', 'start', 'remove', 'wait')(d) ||
+      onMove('workers', 'start')(d) ||
+      mustJoinBesideDroppedReplica(d),
     repair: recover('dtr-node-loss'),
     say(d) {
       const lost = nameLostMembers(d, 'replicas')
@@ -335,22 +335,17 @@ const remedies: readonly Remedy[] = [
     givesUp: true,
   },
   replaceManager,
-  {
-    when: d => onMove('balancers', 'join')(d) && isInstalled(d),
-    repair: recover('lb-loss'),
-    say: () => 'set the balancer up again',
-  },
-  {
-    when: d =>
-      describeRegistry(d.groups.registry) === 'degraded' && onMove('registry', 'start', 'rejoin', 'join')(d),
-    repair: recover('registry-member-loss'),
-    say: () => "set the registry's member up again",
-  },
-  {
-    when: d => onMove('workers', 'start', 'join')(d) && d.data.is === 'intact',
-    repair: recover('worker-loss'),
-    say: () => 'set the worker up again',
-  },
+  convergeGroup('lb-loss', 'balancer', d => canPoolBeMended(d, 'balancers') && isInstalled(d)),
+  convergeGroup(
+    'registry-member-loss',
+    "registry's member",
+    d => canPoolBeMended(d, 'registry') && describeRegistry(d.groups.registry) === 'degraded',
+  ),
+  convergeGroup(
+    'worker-loss',
+    'worker',
+    d => onMove('workers', 'start', 'join')(d) && d.data.is === 'intact',
+  ),
 
   { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifShownToUser' },
   startWithEmptyVolumes,

@@ -404,10 +404,6 @@ export type LoadBalancerSpec =
       readonly address?: AddressSpec
       /** The order of the servers in the configuration, if a plan has reordered the playbook's lists. */
       readonly serverOrder?: readonly HostName[]
-      /** The source of the configuration, if a recovery keeps servers in it that it does not wait for. */
-      readonly configuredFrom?: Topology
-      /** The servers, by pool, that a recovery does not wait for, because they are down and it does not repair them. */
-      readonly downServers?: { readonly [pool: string]: readonly HostName[] }
       readonly ucp?: Frontend
       readonly dtr?: Frontend
       readonly registry?: Frontend

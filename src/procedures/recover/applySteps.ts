@@ -1,3 +1,4 @@
+import type { Product } from '../../compile/product.ts'
 import { listStoppedReplicasDroppedByDtr, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
@@ -9,6 +10,7 @@ import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
+import { productsForConverge } from '../catalog/forConverge.ts'
 import { products } from '../catalog/products.ts'
 import type { ProductRecovery } from './defineRecipe.ts'
 import { getEffects } from '../../products/stepEffects.ts'
@@ -34,8 +36,14 @@ function withoutDroppedReplicas(topology: Topology, facts: Facts): Topology {
   return { ...topology, dtr: { ...dtr, replicas: dtr.replicas.filter(({ id }) => !dropped.includes(id)) } }
 }
 
-/** Reuses the steps of `runbook apply`, limited to the given step kinds and to the hosts that are neither lost nor given up. */
-export function reuseApplySteps(
+/** Reuses the steps of `runbook apply`. */
+export const reuseApplySteps = reuseSteps.bind(undefined, products)
+/** Reuses the steps of the stage `converge`, which spare healthy members. */
+export const reuseConvergeSteps = reuseSteps.bind(undefined, productsForConverge)
+
+/** Limits the products' steps to the given kinds, and to the hosts that are neither lost nor given up. */
+function reuseSteps(
+  source: readonly Product[],
   kinds: { readonly [product: string]: readonly KindName[] },
   lostHosts: readonly HostName[],
   adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
@@ -43,7 +51,7 @@ export function reuseApplySteps(
   const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
     adjustTopology(withoutDroppedReplicas(withoutLost(topology), facts), facts)
-  return products.flatMap((product): ProductRecovery | [] => {
+  return source.flatMap((product): ProductRecovery | [] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const work: BlockedCommand[] = ['recover']
@@ -84,12 +92,6 @@ export const hostSetupKinds = {
   docker: ['docker.install', 'docker.start'],
   images: ['images.pull', 'images.load'],
 } as const
-export const balancerKinds = [
-  'loadBalancer.install',
-  'loadBalancer.configure',
-  'loadBalancer.address',
-  'loadBalancer.add',
-] as const
 export const replicaJoinAndRemovalKinds = [
   'dtr.clear',
   'dtr.start',

@@ -1,5 +1,7 @@
+import type { StepPlanner } from '../../compile/product.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { checkHolds } from '../../plan/check.ts'
+import { filterStepsByKind } from '../../plan/dependencies.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
@@ -28,15 +30,24 @@ import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts
 import { listOldMembersToCompareStorageWith } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
-import { balancerKinds, reuseApplySteps } from './applySteps.ts'
+import { planBalancers } from '../apply/balancer/converge.ts'
+import { reuseConvergeSteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 import { readBalancers } from '../../diagnosis/balancer.ts'
 import { nextMove, listWanted } from '../../diagnosis/nextMove.ts'
 
+const KINDS = [
+  'loadBalancer.install',
+  'loadBalancer.configure',
+  'loadBalancer.address',
+  'loadBalancer.add',
+] as const
+
 export const balancerLoss: Recipe = defineRecoveryRecipe({
   name: 'lb-loss',
+  isPartOfConverge: true,
   title: 'The load balancer is lost',
   when: 'A balancer of the playbook does not run, has another configuration, or has a member out of its pools.',
   outline: [
@@ -64,13 +75,9 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     return refuseRecovery('lb-loss', reason, ['loadBalancer'])
   },
   recoveryPerProduct: lostHosts =>
-    reuseApplySteps({ os: [], loadBalancer: balancerKinds }, lostHosts, withDownServers).map(recovery => ({
+    reuseConvergeSteps({ os: [], loadBalancer: KINDS }, lostHosts).map(recovery => ({
       ...recovery,
-      planner: context =>
-        recovery.planner({
-          ...context,
-          topology: withDeadPoolsLeftInBalancerConfig(context.topology, lostHosts),
-        }),
+      ...(recovery.productName === 'loadBalancer' && { planner: convergeOnlyBalancers(lostHosts) }),
       listQueries: (topology, facts = new Map()) => [
         ...(recovery.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),
@@ -79,34 +86,21 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     })),
 })
 
-/** Keeps a pool in the configuration if all its servers are lost, so that clients are served as soon as one returns. */
-function withDeadPoolsLeftInBalancerConfig(topology: Topology, lostHosts: readonly HostName[]): Topology {
-  const hostsByPool = listPools(topology).map(({ servers }) => servers.map(({ host }) => host))
-  const hostsOfDeadPools = hostsByPool.filter(hosts => hosts.every(host => lostHosts.includes(host))).flat()
-  const canOmitAllLostHostsAsUsual = hostsOfDeadPools.length === 0
-  if (canOmitAllLostHostsAsUsual) return topology
-  const otherLostHosts = lostHosts.filter(host => !hostsOfDeadPools.includes(host))
-  return withBalancerConfigOmitting(topology, otherLostHosts)
-}
-
-function withBalancerConfigOmitting(topology: Topology, omittedHosts: readonly HostName[]): Topology {
-  const { loadBalancer } = topology
-  if (!loadBalancer || loadBalancer.kind === 'external') return topology
-  const topologyToRender = withoutLostHosts(topology, omittedHosts)
-  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: topologyToRender } }
-}
-
-/** Names the members that no balancer can bring up. DTR's replicas may be down only because they lack the balancer. */
-function withDownServers(topology: Topology, facts: Facts): Topology {
-  const { loadBalancer } = topology
-  if (!loadBalancer || loadBalancer.kind === 'external') return topology
-  const mayRecoverWithBalancer = ({ product }: Pool) =>
-    product === 'dtr' && isUcpBalancerUnreachable(topology, facts)
-  const pools = listPools(topology).filter(pool => !mayRecoverWithBalancer(pool))
-  const downServers = Object.fromEntries(
-    pools.map(pool => [pool.name, listDownMembers(topology, facts, pool)]),
-  )
-  return { ...topology, loadBalancer: { ...loadBalancer, downServers } }
+/** No other step brings members back, so only those that serve are awaited. The others stay in the configuration for their return. */
+function convergeOnlyBalancers(lostHosts: readonly HostName[]): StepPlanner {
+  return context => {
+    const { facts, topology: whole } = context
+    const spec = whole.loadBalancer
+    const leftOut = lostHosts.filter(host => spec?.kind === 'external' || spec?.hosts.includes(host))
+    const topology = withoutLostHosts(whole, leftOut)
+    const awaitedPools = listPools(topology).map(pool => {
+      // DTR's replicas may be down only because they lack the balancer.
+      const mayRecover = pool.product === 'dtr' && isUcpBalancerUnreachable(topology, facts)
+      const away = [...lostHosts, ...(mayRecover ? [] : listDownMembers(topology, facts, pool))]
+      return { ...pool, servers: pool.servers.filter(({ host }) => !away.includes(host)) }
+    })
+    return filterStepsByKind(planBalancers({ ...context, topology }, awaitedPools), KINDS)
+  }
 }
 
 function listMemberQueries(topology: Topology) {

@@ -5,21 +5,16 @@ import {
   readRegistryMembers,
 } from '../../diagnosis/registry.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
-import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { listEditsThatBlockNewRegistryHosts } from '../../diagnosis/runningValues.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { balancerQuery } from '../../products/balancer/facts.ts'
-import { listFormerBalancers } from '../../products/balancer/formerBalancers.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { listStaleMountQueries } from '../../products/registry/mount.ts'
 import {
-  hasOldScheme,
   leavesOldSecretOnFormerMembers,
   listRegistryHostsInRestartOrder,
 } from '../../products/registry/rollout.ts'
-import { balancerKinds, reuseApplySteps, hostSetupKinds } from './applySteps.ts'
+import { reuseConvergeSteps, hostSetupKinds } from './applySteps.ts'
 import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery, withWarningWhileStorageIsAway } from './refusals.ts'
@@ -36,14 +31,12 @@ function explainWhyNoMemberIsLeft({ topology: { registry }, lost }: RecoveryCont
     : undefined
 }
 
-function reuseApplyStepsOnUnhealthyMembers(
+function convergeOnlyRegistry(
   kinds: { readonly storage: readonly KindName[]; readonly registry: readonly KindName[] },
   lost: readonly HostName[],
 ): readonly ProductRecovery[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
-  const recoveries = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(recovery =>
-    recovery.productName === 'loadBalancer' ? withStepsIfTlsIsSwitched(recovery, lost) : recovery,
-  )
+  const recoveries = reuseConvergeSteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost)
   return recoveries.map(recovery => ({
     ...recovery,
     listQueries: (topology, facts) => [
@@ -53,40 +46,7 @@ function reuseApplyStepsOnUnhealthyMembers(
         ? listStorageMarkerQueries(withoutLostHosts(topology, lost))
         : []),
     ],
-    planner: context => {
-      const { topology, facts } = context
-      const steps = recovery.planner(context)
-      if (recovery.productName !== 'registry' || isBeforeFirstQuery(facts)) return steps
-      const group = readRegistryMembers({ topology, facts, lost })
-      const needed = [...listWanted(group, ...NOT_SERVING), ...group.withoutStorage]
-      return filterStepsKeepingDependencies(steps, ({ host }) => needed.includes(host))
-    },
   }))
-}
-
-/** Sets the balancers up if the members get another scheme. Otherwise their steps stay out, and so do the guards of those steps. */
-function withStepsIfTlsIsSwitched(idleRecovery: ProductRecovery, lost: readonly HostName[]): ProductRecovery {
-  const [recoveryWithBalancerSteps] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
-  if (!recoveryWithBalancerSteps) return idleRecovery
-  const choose = (topology: Topology, facts: Facts): ProductRecovery => {
-    const remaining = withoutLostHosts(topology, lost)
-    return mustBalancersFollowTlsSwitch(remaining, facts) ? recoveryWithBalancerSteps : idleRecovery
-  }
-  return {
-    ...idleRecovery,
-    planner: context => choose(context.topology, context.facts).planner(context),
-    findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
-  }
-}
-
-/** True if the members get another scheme than they have, and balancers are left that have to follow. */
-function mustBalancersFollowTlsSwitch(topology: Topology, facts: Facts): boolean {
-  const { registry, loadBalancer } = topology
-  if (!registry || !loadBalancer) return false
-  const hasBalancerHosts = 'hosts' in loadBalancer && loadBalancer.hosts.length > 0
-  if (!hasBalancerHosts) return false
-  const members = listRegistryHostsInRestartOrder(topology, registry, facts)
-  return members.some(member => hasOldScheme(registry, member))
 }
 
 /** A member's unit does not start without its marker in a shared folder. This recipe writes none, as the storage may be the wrong one. */
@@ -100,25 +60,22 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
   return `the registry cannot start on ${formatHostList(unmarked)} without a marker in the storage, which runbook apply or restore writes`
 }
 
-/** A repair drops former members only from the playbook's running balancers, and a former balancer may have the address. */
-function mayFormerMembersKeepClients(topology: Topology, facts: Facts): boolean {
-  const { loadBalancer: spec } = topology
-  if (!spec || spec.kind === 'external') return false
-  const canUpdateSomeBalancer = spec.hosts.some(host => lookUpAnswer(balancerQuery(spec.kind, host), facts))
-  return !canUpdateSomeBalancer || listFormerBalancers(topology, spec, facts).length > 0
-}
-
-function explainWhyUploadsWouldFail({ topology, facts }: RecoveryContext): string | undefined {
+/** The recipe changes neither the balancers nor former members, so it cannot follow an edit that the hosts' record does not hold back. */
+function explainWhyEditMustComeFirst({ topology, facts }: RecoveryContext): string | undefined {
   const { registry } = topology
-  if (!registry || !mayFormerMembersKeepClients(topology, facts)) return undefined
+  if (!registry) return undefined
   const members = listRegistryHostsInRestartOrder(topology, registry, facts)
-  const wouldSignUploadsWithTwoSecrets = leavesOldSecretOnFormerMembers(topology, facts, members)
-  if (!wouldSignUploadsWithTwoSecrets) return undefined
-  return 'former members would keep the old secret and their clients, so uploads would fail. An apply with --prune also stops them'
+  if (leavesOldSecretOnFormerMembers(topology, facts, members))
+    return 'former members would keep the old secret and their clients, so uploads would fail. An apply with --prune also stops them'
+  // `converge` gives a new secret to all members.
+  const keys = listEditsThatBlockNewRegistryHosts(topology, facts).filter(key => key !== 'registry.secret')
+  if (keys.length === 0) return undefined
+  return `the members that serve differ from the playbook in ${keys.join(', ')}. Take that edit back, or carry it out with runbook apply`
 }
 
 export const memberLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-member-loss',
+  isPartOfConverge: true,
   title: 'A host of the open-source registry is lost',
   when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
   outline: [
@@ -150,11 +107,11 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
           ? `${formatHostList(unknown)} cannot tell`
           : `${formatHostList(installed.toSorted())} serve, which is enough`,
       )
-    const obstacle = explainWhyMembersWouldNotStart(context) ?? explainWhyUploadsWouldFail(context)
+    const obstacle = explainWhyMembersWouldNotStart(context) ?? explainWhyEditMustComeFirst(context)
     return obstacle === undefined ? [] : refuse(obstacle, ['storage'])
   },
   recoveryPerProduct: lostHosts =>
-    reuseApplyStepsOnUnhealthyMembers(
+    convergeOnlyRegistry(
       { storage: ['storage.client'], registry: ['registry.mount', 'registry.install', 'registry.member'] },
       lostHosts,
     ),
@@ -162,6 +119,7 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
 
 export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-storage-loss',
+  isPartOfConverge: true,
   title: 'The storage of the open-source registry is lost, unreachable or not writable',
   when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
   outline: [
@@ -184,7 +142,7 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   },
   recoveryPerProduct: lostHosts =>
     withWarningWhileStorageIsAway(
-      reuseApplyStepsOnUnhealthyMembers(
+      convergeOnlyRegistry(
         {
           storage: ['storage.client', 'storage.mark', 'storage.prove'],
           registry: ['registry.mount', 'registry.member'],

@@ -198,6 +198,7 @@ export function buildWaitStep(
 
 export const powerCut: Recipe = defineRecoveryRecipe({
   name: 'power-cut',
+  isPartOfConverge: true,
   title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
   when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
   outline: [

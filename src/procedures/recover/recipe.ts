@@ -21,6 +21,8 @@ export interface Recipe {
   readonly restores?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
+  /** True if `converge` has all steps of this procedure, which is therefore not advised after it. */
+  readonly isPartOfConverge?: true
   /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */
   readonly applies: (context: RecoveryContext) => readonly Finding[]
   /** Returns the product definitions for planning this recovery, whose steps replace those of a normal `apply`. */

@@ -101,7 +101,10 @@ export function findApplicableRecoveryRecipes(
   const advisedCommands = listRemedies(diagnosis).map(remedy => remedy.repair?.(diagnosis))
   const recoverCommands = advisedCommands.filter(command => command?.verb === 'recover')
   const advisedRecipes = recoverCommands.flatMap(command => findRecipeByName(command.recipe) ?? [])
-  const fitting = [...new Set(advisedRecipes)].filter(recipe => doesRecipeFit(recipe, context))
+  // A repair takes a site's managers and replicas in turn, so no remedy names the recipe that does both at once.
+  const mayBeSiteLoss = advisedRecipes.some(({ name }) => siteLoss.includes?.includes(name))
+  const candidates = mayBeSiteLoss ? [siteLoss, ...advisedRecipes] : advisedRecipes
+  const fitting = [...new Set(candidates)].filter(recipe => doesRecipeFit(recipe, context))
   const coveredByOthers = fitting.flatMap(recipe => recipe.includes ?? [])
   return fitting.filter(recipe => !coveredByOthers.includes(recipe.name))
 }

@@ -12,7 +12,12 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
 import { computeDtrChanges } from '../apply/dtr/changes.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
-import { reuseApplySteps, hostSetupKinds, replicaJoinAndRemovalKinds } from './applySteps.ts'
+import {
+  reuseApplySteps,
+  reuseConvergeSteps,
+  hostSetupKinds,
+  replicaJoinAndRemovalKinds,
+} from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
@@ -107,8 +112,9 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
       ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
     ]
   },
+  // `converge` only waits for a replica that runs and is unhealthy.
   recoveryPerProduct: lostHosts =>
-    reuseApplySteps(
+    reuseConvergeSteps(
       { docker: ['docker.start'], dtr: replicaJoinAndRemovalKinds },
       lostHosts,
       (topology, facts) => markFailedReplicasForRemoval(withoutNewReplicas(topology, facts), facts),

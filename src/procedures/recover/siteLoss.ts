@@ -1,20 +1,14 @@
-import type { Context, StepPlanner } from '../../compile/product.ts'
+import type { StepPlanner } from '../../compile/product.ts'
 import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { assessDtr, needsNewManagerCluster } from '../../diagnosis/lostMembers.ts'
-import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import { type RecoveryContext, isSiteLost } from '../../diagnosis/recoveryContext.ts'
+import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { chooseSurvivingManager } from '../../diagnosis/survivingManager.ts'
-import { filterStepsByKind } from '../../plan/dependencies.ts'
 import { isBeforeFirstQuery } from '../../plan/fact.ts'
-import type { HostName, Step, StepId } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
+import type { HostName } from '../../plan/step.ts'
 import { buildRemoveLostNodesStep } from '../apply/swarm/forceNewCluster.ts'
-import { convergeUcp } from '../apply/ucp/converge.ts'
-import { replicaJoinAndRemovalKinds } from './applySteps.ts'
+import { replicaJoinAndRemovalKinds, reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRecovery, planDtrEmergencyRepair, checkRepairPreconditions } from './majorityLoss.ts'
 import {
@@ -25,76 +19,58 @@ import {
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 
+function hasLostManagerAndReplica({ topology: { ucp, dtr }, lost }: RecoveryContext): boolean {
+  const isManagerLost = lost.some(host => ucp?.managers.includes(host))
+  return isManagerLost && dtr?.replicas.some(({ host }) => lost.includes(host)) === true
+}
+
 /** True if DTR cannot list its replicas or has too few healthy ones. */
 function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
   const verdict = assessDtr(context)?.diagnosis.verdict
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
-/** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
-function withLostWorkersLeftToReconnect(topology: Topology, lostHosts: readonly HostName[]): Topology {
-  const remaining = withoutLostHosts(topology, lostHosts)
-  const { absent: scheduledRemovals } = remaining
-  if (!scheduledRemovals) return remaining
-  const removedByPlaybook = topology.absent?.nodes ?? []
-  const lostManagers = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
-  return { ...remaining, absent: { ...scheduledRemovals, nodes: [...removedByPlaybook, ...lostManagers] } }
-}
-
-function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
+/** Plans as `ucp-quorum-loss` does, or else removes the lost nodes as `ucp-manager-loss` does. */
+function planManagers(lost: readonly HostName[]): StepPlanner {
   return context => {
-    const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    const mayNeedNewCluster = isBeforeFirstQuery(context.facts) || needsNewManagerCluster(recovery)
-    if (mayNeedNewCluster) return planNewManagerCluster(lostHosts)(context)
-    const topology = withLostWorkersLeftToReconnect(context.topology, lostHosts)
-    const managerRemovalKinds = ['ucp.demote', 'ucp.strike'] as const
-    return filterStepsByKind(convergeUcp({ ...context, topology }), managerRemovalKinds)
+    if (isBeforeFirstQuery(context.facts) || needsNewManagerCluster({ ...context, lost }))
+      return planNewManagerCluster(lost)(context)
+    return reuseApplySteps({ ucp: ['ucp.demote', 'ucp.strike'] }, lost).flatMap(ucp => ucp.planner(context))
   }
 }
 
-function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
+/** Plans as `dtr-majority-loss` does, or else removes the lost replicas as `dtr-node-loss` does. */
+function planReplicas(lost: readonly HostName[]): StepPlanner {
   return context => {
-    const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
-    const cannotRuleOutQuorumLoss = isBeforeFirstQuery(context.facts) || mayDtrHaveLostQuorum(recovery)
-    if (cannotRuleOutQuorumLoss) return planDtrEmergencyRepair(lostHosts)(context)
-    const isNoReplicaLeft = assessDtr(recovery)?.diagnosis.verdict === 'none'
-    return isNoReplicaLeft ? [] : planDtrMembershipChanges(context, recovery)
+    const { topology, facts } = context
+    const recovery = { topology, facts, lost }
+    if (isBeforeFirstQuery(facts) || mayDtrHaveLostQuorum(recovery))
+      return planDtrEmergencyRepair(lost)(context)
+    if (assessDtr(recovery)?.diagnosis.verdict === 'none') return []
+    // A rebuilt host can take a replica only once it is a node again, and no replica becomes healthy without its storage.
+    const outsideSwarm = topology.roles['dtr']?.filter(host => reportsNoSwarm(facts, host)) ?? []
+    const kinds = replicaJoinAndRemovalKinds.filter(
+      kind => kind !== 'dtr.whole' || !isDtrStorageFailing(recovery),
+    )
+    return reuseApplySteps({ dtr: kinds }, [...lost, ...outsideSwarm]).flatMap(dtr => dtr.planner(context))
   }
 }
 
-const AWAIT_HEALTHY_DTR = 'dtr.whole'
-
-function planDtrMembershipChanges(context: Context, recovery: RecoveryContext): readonly Step[] {
-  // A rebuilt host can take a replica only once `apply` has made it a node again.
-  const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
-  const hostsOutsideSwarm = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
-  const topology = withoutLostHosts(context.topology, [...recovery.lost, ...hostsOutsideSwarm])
-  if (!asDtrTopology(topology)) return []
-  // No replica becomes healthy without its storage, which another recipe repairs.
-  const wouldTimeOut = (kind: string) => kind === AWAIT_HEALTHY_DTR && isDtrStorageFailing(recovery)
-  const wantedKinds = replicaJoinAndRemovalKinds.filter(kind => !wouldTimeOut(kind))
-  const allDtrSteps = planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology })
-  return filterStepsByKind(allDtrSteps, wantedKinds)
-}
-
-/** Removes the nodes of the lost replica hosts last, when the swarm has seen that they are down. */
-function planRemovalOfLostReplicaNodes(context: RecoveryContext, needs: readonly StepId[]) {
-  const { topology, facts, lost } = context
-  const remaining = withoutLostHosts(topology, lost)
-  const lostReplicaHosts = lost.filter(host => topology.roles['dtr']?.includes(host))
-  if (!remaining.ucp || lostReplicaHosts.length === 0) return []
-  const managerOfNewCluster = needsNewManagerCluster(context) ? chooseSurvivingManager(context) : undefined
-  const manager = managerOfNewCluster ?? pickPrimaryManager(remaining.ucp, facts)
-  const step = buildRemoveLostNodesStep({ topology: remaining, host: manager }, lostReplicaHosts, needs)
-  return [{ ...step, id: `${step.id}:replicas`, section: 'Hosts of the lost replicas' }]
-}
-
-/** Plans what the loss of the site means for DTR: its members go, and then their hosts. */
-function planLossOfReplicas(lost: readonly HostName[]): StepPlanner {
+/** A rebuilt swarm removes the nodes of the lost replicas last, when it has seen that they are down. */
+function planReplicasThenTheirNodes(lost: readonly HostName[]): StepPlanner {
   return context => {
-    const steps = planDtrRecovery(lost)(context)
+    const steps = planReplicas(lost)(context)
+    const recovery = { ...context, lost }
+    const host = needsNewManagerCluster(recovery) ? chooseSurvivingManager(recovery) : undefined
+    const nodes = lost.filter(one => context.topology.roles['dtr']?.includes(one))
+    if (host === undefined || nodes.length === 0) return steps
     const needs = steps.length > 0 ? steps.slice(-1).map(({ id }) => id) : context.after
-    return [...steps, ...planRemovalOfLostReplicaNodes({ ...context, lost }, needs)]
+    const removal = buildRemoveLostNodesStep(
+      { topology: withoutLostHosts(context.topology, lost), host },
+      nodes,
+      needs,
+    )
+    return [...steps, { ...removal, id: `${removal.id}:replicas`, section: 'Hosts of the lost replicas' }]
   }
 }
 
@@ -104,9 +80,8 @@ export const siteLoss: Recipe = defineRecoveryRecipe({
   when: 'The hosts of a site are gone (`--give-up SITE`), and with them managers and members of the registry, a majority of either or not.',
   outline: [
     'make sure that the site is gone and stays so: two halves that both act are worse than one that stands still; until here all is undone by bringing it back',
-    'the managers lost their quorum: as ucp-quorum-loss, on a manager of the other site; else the managers of the site are demoted and struck off',
-    'the registry lost its quorum: as dtr-majority-loss, from the survivor with the newest data; else its members of the site are removed',
-    'the hosts of its replicas leave the swarm, and other workers keep their place on the list; balancers leave out what does not answer',
+    'the managers lost their quorum: as ucp-quorum-loss, on a manager of the other site; else the nodes of the site are removed, as by ucp-manager-loss',
+    'the registry lost its quorum: as dtr-majority-loss, from the survivor with the newest data; else its members of the site are removed. Their hosts leave the swarm',
     'the site comes back: site-rejoin, never two of its managers at once',
   ],
   source: 'dockerpac/dr (14 actions, 5 checkpoints); docker/docs ee/admin/disaster-recovery.md',
@@ -119,7 +94,7 @@ export const siteLoss: Recipe = defineRecoveryRecipe({
     'dtr-replica-loss',
   ],
   applies: context => {
-    if (!isSiteLost(context)) {
+    if (!hasLostManagerAndReplica(context)) {
       const reason =
         context.lost.length === 0
           ? 'no site was named with --without'
@@ -136,8 +111,8 @@ export const siteLoss: Recipe = defineRecoveryRecipe({
   },
   recoveryPerProduct: lostHosts => [
     ...listSwarmQuorumRecoveries(lostHosts).map(recovery =>
-      recovery.productName === 'ucp' ? { ...recovery, planner: planManagerRecovery(lostHosts) } : recovery,
+      recovery.productName === 'ucp' ? { ...recovery, planner: planManagers(lostHosts) } : recovery,
     ),
-    { ...buildDtrRecovery(lostHosts), planner: planLossOfReplicas(lostHosts) },
+    { ...buildDtrRecovery(lostHosts), planner: planReplicasThenTheirNodes(lostHosts) },
   ],
 })

@@ -1,6 +1,6 @@
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { locateVolumes } from '../../diagnosis/volumes.ts'
-import { hostSetupKinds, reuseApplySteps } from './applySteps.ts'
+import { hostSetupKinds, reuseConvergeSteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
@@ -9,6 +9,7 @@ import { readWorkers, readManagers } from '../../diagnosis/nodeGroups.ts'
 
 export const workerLoss: Recipe = defineRecoveryRecipe({
   name: 'worker-loss',
+  isPartOfConverge: true,
   title: 'A worker was reinstalled, or its engine is stopped',
   when: 'The managers have a leader and list a worker as down, whose host answers.',
   outline: [
@@ -36,7 +37,7 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
   },
   // Hosts that are left out are not given up, and no node leaves the swarm unless its host was reinstalled.
   recoveryPerProduct: () =>
-    reuseApplySteps(
+    reuseConvergeSteps(
       {
         ...hostSetupKinds,
         ucp: ['ucp.strike', 'ucp.joinWorker'],

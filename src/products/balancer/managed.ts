@@ -28,12 +28,17 @@ const section = 'Load balancer'
 /** A new HAProxy reports every server as up until it has checked it, and no later plan may rest on that. */
 const awaitFirstChecksOp = scriptOp('sleep 3', 'runbook-haproxy-first-checks', [], 30)
 
-export function planManagedBalancer(context: Context, spec: ManagedSpec): readonly Step[] {
+/** @param awaitedPools the servers that must be up in the end. The configuration has all. */
+export function planManagedBalancer(
+  context: Context,
+  spec: ManagedSpec,
+  awaitedPools = listPools(context.topology),
+): readonly Step[] {
   // A recovery may leave out every balancer.
   if (spec.hosts.length === 0) return []
   const steps = spec.hosts.flatMap(host => [
     installBalancerStep(context, spec, host),
-    configureBalancerStep(context, spec, host),
+    configureBalancerStep(context, spec, host, awaitedPools),
   ])
   return addSharedAddressSteps(context, spec, steps)
 }
@@ -67,7 +72,7 @@ export function planBalancerStart(context: Context, hosts: readonly HostName[]):
   if (!spec || spec.kind === 'external') return []
   const rendering = renderBalancerConfig(topology, spec)
   const steps = hosts.flatMap((host): readonly Step[] => {
-    const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host)
+    const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host, [])
     const run = [...activateConfigOps(rendering), ...(spec.kind === 'haproxy' ? [awaitFirstChecksOp] : [])]
     const goal = configLoadedChecks(host, rendering)
     const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
@@ -124,15 +129,16 @@ export function activateConfigOps(
 }
 
 /** Builds the step that loads the load balancer's configuration and re-enables drained servers. With HAProxy, it waits until all are up. */
-function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostName): Step {
-  const rendering = renderBalancerConfig(spec.configuredFrom ?? context.topology, spec)
+function configureBalancerStep(
+  context: Context,
+  spec: ManagedSpec,
+  host: HostName,
+  awaitedPools: readonly Pool[],
+): Step {
+  const rendering = renderBalancerConfig(context.topology, spec)
   const allPools = listPools(context.topology)
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
-  const awaitedPools = allPools.map(pool => ({
-    ...pool,
-    servers: pool.servers.filter(server => !spec.downServers?.[pool.name]?.includes(server.host)),
-  }))
   const up = runtime ? [serversInStateCheck(runtime, host, awaitedPools, 'up')] : []
   // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
   const startsEarlier =

@@ -271,18 +271,14 @@ function adviseOnError({ code, message, help }: ReportedFinding, isAlreadyShownA
   return { say: help ? `${task}; ${help}` : task, next }
 }
 
-const RECIPES_COVERED_BY_APPLY = ['power-cut', 'lb-loss', 'worker-loss']
-
 function doesRepairCoverOther(first: Repair, other: Repair): boolean {
-  if (other.verb === 'recover') return listRecipesCoveredBy(first).includes(other.recipe)
+  if (other.verb === 'recover' && first.verb === 'recover')
+    return findRecipeByName(first.recipe)?.includes?.includes(other.recipe) === true
+  if (other.verb === 'recover')
+    return isApplyOrConverge(first) && findRecipeByName(other.recipe)?.isPartOfConverge === true
   const setsUpWhatIsMissing = first.verb === 'converge'
   const isApplyThatRemovesNothing = other.verb === 'apply' && !other.prune
   return setsUpWhatIsMissing && isApplyThatRemovesNothing
-}
-
-function listRecipesCoveredBy(repair: Repair): readonly string[] {
-  if (isApplyOrConverge(repair)) return RECIPES_COVERED_BY_APPLY
-  return repair.verb === 'recover' ? (findRecipeByName(repair.recipe)?.includes ?? []) : []
 }
 
 function listCommandsOfRepair(

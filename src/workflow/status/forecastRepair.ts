@@ -3,7 +3,6 @@ import type { Repair } from '../../diagnosis/remedies.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import type { HostName, Step } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
 import { productsForConverge } from '../../procedures/catalog/forConverge.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -21,7 +20,7 @@ import { type Purpose, guardPlan } from '../observe/readHosts.ts'
 import { findLossToRepairFirst } from '../observe/restorable.ts'
 import { type Observation, observeHosts } from '../observe/observation.ts'
 import type { StatusContext } from './observeCluster.ts'
-import { checkHealthyMembersStay, listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
+import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers.ts'
 import { listDrift } from './drift.ts'
 
 /** The outcome of planning a command. It is worth typing if it has work and no errors. */
@@ -84,9 +83,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       const planned = await planRepair(context, recipe.products(silent), 'recover', silent)
       // The recipe's own queries may show that it does not fit.
       const fits = doesRecipeFit(recipe, { topology, facts: planned.facts, lost: silent })
-      return !fits || (isEditEntangled && wouldReconfigureHealthyMembers(repair.recipe, topology, planned))
-        ? NOT_WORTH_ADVISING
-        : assessIfRepairHelps(planned)
+      return fits ? assessIfRepairHelps(planned) : NOT_WORTH_ADVISING
     }
     case 'restore': {
       const { source } = findLossToRepairFirst(losses) ?? {}
@@ -129,21 +126,6 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
 function isRemovalOfMember(step: Step): boolean {
   const { removes } = getEffects(step)
   return removes === 'node' || removes === 'replica' || step.kind === 'service.remove'
-}
-
-function wouldReconfigureHealthyMembers(
-  recipe: string,
-  topology: Topology,
-  { plan, facts }: Observation,
-): boolean {
-  const replacesOneOfManyMembers = recipe === 'lb-loss' || recipe === 'registry-member-loss'
-  if (!replacesOneOfManyMembers) return false
-  const dueIds = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? step : []))
-  const brokenHosts = listBrokenHosts(topology, facts)
-  const dueOnHealthyHosts = plan.steps.filter(
-    ({ id, host }) => dueIds.includes(id) && !brokenHosts.includes(host),
-  )
-  return dueOnHealthyHosts.some(({ kind }) => kind === 'loadBalancer.configure' || kind === 'registry.member')
 }
 
 /** Makes another plan from the same observation. Only the queries that the observation lacks are sent. */

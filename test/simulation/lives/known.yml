@@ -488,7 +488,7 @@ a backup is planned anew after an edit that changes only the playbook's text:
   - resume --replan 0 backup.papers
 a lost replica is removed although logins work again by themselves:
   - 'dtr-ha: power-off m1; power-off m2; power-off d1; follow-advice'
-  - recover dc-loss 0 docker.refound dtr.remove; never dc-loss 15
+  - recover ucp-quorum-loss 0 docker.refound; recover dtr-node-loss 0 dtr.remove; never recover 15
 nobody waits for a replica that DTR has dropped:
   - 'dtr-ha: power-off d3; follow-advice; stop-engines'
   - converge 0 docker.engine@m1; recover site-rejoin 0 dtr.join@d3
@@ -529,11 +529,11 @@ keepalived's files are removed from a balancer that has lost its configuration:
   - 'registry-ha: stop lb2 keepalived; delete-file lb2 /etc/keepalived/keepalived.conf; set loadBalancer.address null'
   - apply --prune 0 loadBalancer.addressGone@lb2
 the loss of a site waits for no healthy replica while the storage is down:
-  - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off lb1; storage-down; follow-advice'
-  - recover dc-loss docker.refound
+  - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off lb1; storage-down; recover dc-loss --give-up m1,m2,d1,lb1; follow-advice'
+  - recover dc-loss docker.refound; never resume
 the loss of a site joins no replica on a host that is no node yet:
   - 'dtr-ha: power-off m1; power-off d1; replace-disk d2; follow-advice'
-  - recover dc-loss 0 dtr.join@d2; never status next:apply next:recover:dc-loss
+  - recover dtr-node-loss 0 dtr.join@d2; never status next:apply next:recover:dtr-node-loss
 a worker that was removed while its engine was off is started before its join is planned:
   - 'swarm-ha: stop w2 docker; set swarm.workers ["w1"]; apply --prune; follow-advice; set swarm.workers ["w1","w2"]; apply'
   - apply 0 docker.engine@w2 swarm.join@w2; never apply 15; never converge 15
@@ -834,9 +834,9 @@ a backup does not take the place of a wiped export that got new images:
 a former member is pruned although its unit was deleted:
   - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; set registry.hosts ["r1","r3"]; apply; apply --prune'
   - apply 0 registry.remove@r2
-a recovery that gives the members a new scheme also sets the balancers up:
+a recovery gives the members no new scheme without the balancers:
   - 'registry-ha: without-record; set registry.certificates null; set loadBalancer.kind "nginx"; stop r2 docker-registry; recover registry-member-loss'
-  - recover registry-member-loss 0 loadBalancer.configure; never recover lb-loss
+  - recover registry-member-loss 12 RB0862; apply 0 registry.member@r2 loadBalancer.configure; never recover lb-loss
 no apply is resumed that would start a service without its lost volume:
   - 'volumes: set stacks.store.variables.TAG "17"; next-run killed 1 0; apply; replace-disk w2'
   - restore 0 volume.restore@w2; never resume 15; never resume 17
@@ -917,7 +917,7 @@ a recovery takes the playbook's replacement for a host that is gone:
   - never RB1280
 a recovery goes through the applied managers while all those of the playbook are off:
   - 'dtr-ha: set ucp.managers ["m1"]; power-off d3; power-off m1; follow-advice'
-  - recover dc-loss 0 RB1280; never recover 12
+  - recover dtr-node-loss 0 RB1280; never recover 12
 a volume of a new swarm is not restored from before the reset:
   - 'volumes: days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; days-pass 1; backup create; reset; delete-volume w2 store_uploads; follow-advice; restore --volume store_uploads'
   - backup create 0; never backup RB1443
@@ -1030,7 +1030,7 @@ no start waits for a leader with one of the two managers that a recovery has lef
   - 'swarm-ha: power-off m1; replace-disk m2; follow-advice; power-off m3; power-on m1; stop-engines; follow-advice'
   - recover power-cut 0 docker.engine@m2; recover swarm-quorum-loss 0 docker.refound@m2
 the recovery of a site without replicas does not wait for DTR:
-  - 'dtr-ha: wipe-replica d2; replace-disk d3; power-off d1; power-off m2; follow-advice'
+  - 'dtr-ha: wipe-replica d2; replace-disk d3; power-off d1; power-off m2; recover dc-loss --give-up d1,m2; follow-advice'
   - recover dc-loss ucp.demote; never resume
 a manager that a failed recovery has demoted is promoted again:
   - 'dtr-ha: next-run fails 5 0; drill ucp-manager-loss; reboot m3'

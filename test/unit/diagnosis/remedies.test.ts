@@ -40,7 +40,6 @@ function listRepairs(state: object): readonly string[] {
 }
 
 it.each<[string, object]>([
-  ['dc-loss', { isSiteLost: true }],
   ['ucp-quorum-loss', groups({ managers: group('lost', 'up', 'silent') })],
   ['dtr-majority-loss', groups({ replicas: group('lost', 'up', 'silent') })],
   ['dtr-replica-loss', groups({ replicas: group('held', 'up', 'up', 'faulty') })],
