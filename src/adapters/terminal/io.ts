@@ -1,4 +1,3 @@
-import type { StoredFinding } from '../../plan/finding.ts'
 import type { Repair } from '../../compile/repair.ts'
 import type { SshOptions } from '../../hosts/login/options.ts'
 import type { Connect } from '../../hosts/session.ts'
@@ -58,22 +57,8 @@ export interface Io {
   readonly redirect?: SandboxRedirect
   readonly simulation?: SimulationHooks
   readonly set?: readonly string[]
-  /** Command to suggest instead of `resume` when the run's folder is temporary, or the run is a stage of a repair. */
-  readonly insteadOfResume?: string
-  /** True while a command is a stage of `runbook repair`, which says itself what comes next. */
-  readonly isStage?: true
-  /** Takes the risks that show only after a run, for the command that reports them at its end. */
-  readonly onRisks?: (risks: readonly StoredFinding[]) => void
   /** The memory of machines and exports that have not answered during this repair. */
   readonly silences?: Silences
-  /** True within `ci apply`, whose run folder ends with the job. It says itself how to go on. */
-  readonly isPipeline?: true
-  /** The backup set that a repair restores in place of the best one, because `--restore` names it alone. */
-  readonly namedBackup?: string
-  /** The folder with sets from the restic repository that a restore uses while `backup.to` cannot be read. */
-  readonly backupFolder?: string
-  /** True while a stage prints only its costs and its result. */
-  readonly isBrief?: boolean
   /** Called for each playbook before its hosts are contacted. @throws CommandError if the playbook is not allowed */
   readonly admit?: (playbook: { readonly path: string; readonly digest: string }) => void
   /** Prompts the operator. @throws CommandError if the session is not interactive, or if `signal` cancels the prompt */

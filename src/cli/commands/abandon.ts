@@ -4,6 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { describeCleanup, adviseCleanupOfRestoreTrial } from '../../workflow/runs/describeCleanup.ts'
+import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { replayJournal } from '../../workflow/runs/openCommands.ts'
@@ -18,7 +19,7 @@ import type { Unreachable } from '../../hosts/session.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import { requireConfirmation } from './confirm.ts'
 
-interface AbandonArgs {
+interface AbandonArgs extends Pick<DisplayFlags, 'nesting'> {
   readonly run?: string
   /** Host to fetch the run from. `run` is a playbook then. */
   readonly fromHost?: string
@@ -65,7 +66,7 @@ async function giveUpRun(args: AbandonArgs, by: 'user' | 'repair', io: Io): Prom
   // Only `plan` can look at the part of the cluster that an `apply` had chosen.
   const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined
   const { file } = getRunAddress(storedRun, io.cwd)
-  if (!io.isStage)
+  if (!args.nesting?.isStage)
     io.err(`next: ${formatCommand(flags ? { verb: 'plan', file, flags } : { verb: 'status', file })}\n`)
   return unreachable.length > 0 ? exits.unreachable : exits.ok
 }

@@ -43,7 +43,7 @@ import { readRepositoryHealth, recordFailedBackupOnHosts } from '../../workflow/
 import { discardUnfinishedFiles } from '../../workflow/backups/prune.ts'
 import { MEND_REPOSITORY_HELP, verifyRepository } from '../../workflow/backups/restic.ts'
 import { findDeadBackupSafeToTakeOver } from '../../workflow/runs/deadBackup.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
+import { loadValidPlaybook, type PlaybookSource, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { mayStoreLackSets } from '../../workflow/observe/repositorySets.ts'
 import { type TrialArgs, trialRestoreBackupSet, trialRestoreNewBackupSet } from './backupTrial.ts'
 import { CLUSTER_REPLACED } from '../../findings/restore.ts'
@@ -140,11 +140,11 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
 }
 
 async function withOpenBackups<Result>(
-  file: string,
+  source: string | PlaybookSource,
   io: Io,
   work: (backups: OpenBackups) => Promise<Result>,
 ): Promise<Result> {
-  const backups = await openBackups(file, io)
+  const backups = await openBackups(source, io)
   return work(backups).finally(() => backups.sessions.closeAll())
 }
 
@@ -216,9 +216,7 @@ function createBackupNameTakenError(backupName: string, conflict: string): Comma
 
 async function fetchBackupSets(args: BackupArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
-  await withOpenBackups(args.file, io, backups =>
-    fetchBackups(backups, { ...args, wantsAll: !args.stage, named: io.namedBackup }, io),
-  )
+  await withOpenBackups(args, io, backups => fetchBackups(backups, { ...args, wantsAll: !args.stage }, io))
   if (!args.stage && !args.dryRun)
     io.err(`next: ${formatCommand({ verb: 'backup list', file: args.file })}\n`)
   return exits.ok

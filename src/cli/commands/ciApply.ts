@@ -42,9 +42,10 @@ const BEING_APPLIED = {
 }
 
 /** Applies the merged commit if its plan is the approved one, or continues its run. Tells the pull request how that has ended. */
-export async function ciApply(args: CiApplyArgs, jobIo: Io): Promise<number> {
+export async function ciApply(typed: CiApplyArgs, jobIo: Io): Promise<number> {
+  const args: CiApplyArgs = { ...typed, nesting: { isPipeline: true } }
   requireRunnable({ ...args, dryRun: false }, jobIo)
-  const io: Io = { ...applyForgeFlags(args, jobIo), isPipeline: true }
+  const io = applyForgeFlags(args, jobIo)
   const { file } = args
   const startMs = io.clock.now()
   const forge = detectForge(io)

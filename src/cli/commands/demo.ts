@@ -15,6 +15,7 @@ import { copyPlaybook, createSandboxHosts } from '../../workflow/sandbox/create.
 import { chooseSandboxFolder, copyOutOfSandbox } from '../../workflow/sandbox/keptFolder.ts'
 import { serveSandbox } from '../../workflow/sandbox/server.ts'
 import { enterSandbox } from '../sandbox/io.ts'
+import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { apply } from './apply.ts'
 import { drillRun } from './drill.ts'
 import { plan } from './plan.ts'
@@ -55,9 +56,9 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const server = await serveSandbox(folder, {
     spoil: connect => failFirstMatchingCommand(connect, /\bdtr:\S+ join\b/),
   })
-  const restartHint = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
+  const nesting = args.keep === undefined ? { insteadOfResume: 'runbook demo' } : {}
   try {
-    await runScenes(args.output, enterSandbox(folder, { ...io, ...restartHint, cwd: folder }), io)
+    await runScenes({ output: args.output, nesting }, enterSandbox(folder, { ...io, cwd: folder }), io)
   } finally {
     await server.stop()
     if (kept !== undefined) copyOutOfSandbox(folder, kept)
@@ -82,11 +83,11 @@ Try it yourself: switch off two replicas, and runbook shows how to recover.${ins
   return exits.ok
 }
 
-async function runScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void> {
+async function runScenes(display: DisplayFlags, sandbox: Io, io: Io): Promise<void> {
   const printHeading = (text: string): void => io.out(`\n${io.outStyle.bold(`== ${text}`)}\n`)
   const printLines = (name: string, from: RegExp): void =>
     io.out(`${from.exec(readFileSync(join(sandbox.cwd, name), 'utf8'))?.[0].trimEnd() ?? ''}\n`)
-  const runArgs = { output, parallel: 10, runsDir: '.runbook/runs' }
+  const runArgs = { ...display, parallel: 10, runsDir: '.runbook/runs' }
   const applyArgs = { ...runArgs, file, dryRun: false, yes: true, brief: true }
 
   printHeading(`An excerpt of ${file}: a cluster and a custom step, for 9 simulated hosts`)

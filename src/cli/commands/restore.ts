@@ -66,17 +66,16 @@ type HeldArgs = RestoreArgs & { readonly hold?: BackupHold }
 export const restore = (args: RestoreArgs, io: Io): Promise<number> =>
   reportingRisks('the restore', args, io, holdAndRestore)
 
-async function holdAndRestore(args: RestoreArgs, givenIo: Io): Promise<number> {
-  requireRunnable(args, givenIo)
+async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
+  requireRunnable(typed, io)
   // A repair has listed the stores, and no host of a copy's original is asked.
-  const io = args.stage || args.from !== undefined ? givenIo : await listAllStores(args, givenIo)
+  const mustListStores = !typed.stage && typed.from === undefined
+  const args = mustListStores ? { ...typed, backupFolder: await listAllStores(typed, io) } : typed
   if (args.dryRun) return verifyAndRestore(args, io)
   const hold = createBackupHold(io)
   const release = () =>
-    readBackupsQuietly(
-      args.from ?? args.file,
-      args.from === undefined ? io : { ...io, set: [] },
-      ({ store }) => hold.release(store),
+    readBackupsQuietly(args.from ?? args, args.from === undefined ? io : { ...io, set: [] }, ({ store }) =>
+      hold.release(store),
     ).catch(() => undefined)
   const code = await verifyAndRestore({ ...args, hold }, io).catch(async (error: unknown) => {
     if (hold.isTaken()) await release()
@@ -87,13 +86,13 @@ async function holdAndRestore(args: RestoreArgs, givenIo: Io): Promise<number> {
   return code
 }
 
-async function listAllStores(args: RestoreArgs, io: Io): Promise<Io> {
+async function listAllStores(args: RestoreArgs, io: Io): Promise<string | undefined> {
   const playbook = await loadValidPlaybook(args.file, io)
   // A wrong flag is refused before restic is installed.
   if (playbook.topology.backup) parseScopeFlags(args, playbook)
   return gatherBackups(
     playbook,
-    { ...args, named: args.set, yes: args.yesName === playbook.topology.name },
+    { ...args, namedBackup: args.set, yes: args.yesName === playbook.topology.name },
     io,
   )
 }
@@ -119,13 +118,13 @@ async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
     // A stage of `repair` carries out no edit.
     ...(!args.stage && { listRestorable: topology => listRestorableData(topology, restoreSource) }),
     formerMachines: args.stage ? lostMachines : [],
-    introduce: report => describeRestore(playbook, restoreSource, report, io),
+    introduce: report => describeRestore(playbook, restoreSource, report, args, io),
     alsoNeeded: hasSnapshots(restoreSource) && restoreSource.restic,
     brief,
     async afterApproval() {
       const { hold } = args
       if (hold && !from)
-        await readBackupsQuietly(args.file, io, ({ store }) => hold.noteRunOn(store, playbook.topology))
+        await readBackupsQuietly(args, io, ({ store }) => hold.noteRunOn(store, playbook.topology))
     },
     requireApproval: report =>
       requireClusterName(
@@ -178,14 +177,15 @@ function describeRestore(
   { topology }: ValidPlaybook,
   source: RestoreSource,
   report: PlanReport,
+  { nesting: { isBrief = false } = {} }: RestoreArgs,
   io: Io,
 ): string {
   const { set: backupSet, keptAt } = source
   const made = `made ${keptAt === undefined ? 'at an unknown time' : formatUtcTime(keptAt)}`
-  const summary = summarizeRestore(topology, source, listPendingSteps(report), io.isBrief).map(
+  const summary = summarizeRestore(topology, source, listPendingSteps(report), isBrief).map(
     line => `  ${line}`,
   )
-  const lines = io.isBrief
+  const lines = isBrief
     ? summary.with(0, `${summary[0]} (backup ${made})`)
     : [
         `Restore of backup ${backupSet.set}, ${made}`,
@@ -247,7 +247,7 @@ async function openSetOfOriginal(from: string, args: HeldArgs, io: Io) {
 }
 
 async function openVerifiedBackupSet(args: HeldArgs, io: Io) {
-  const backups = await openBackups(args.file, io)
+  const backups = await openBackups(args, io)
   try {
     const only = parseScopeFlags(args, backups.playbook)
     const { topology } = backups.playbook

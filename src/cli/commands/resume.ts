@@ -81,7 +81,9 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const waiver = parseWaiver(args)
   const selected = await selectRunToResume(args, resolvePath(io.cwd, args.runsDir), io)
   const code = await resumeRun({ ...selected, waiver }, args, io)
-  return args.dryRun ? code : reportRisksOfRun(code, 'the run', selected.storedRun, io)
+  return args.dryRun || args.nesting?.isStage
+    ? code
+    : reportRisksOfRun(code, 'the run', selected.storedRun, io)
 }
 
 async function resumeRun(
@@ -148,6 +150,7 @@ async function resumeRun(
       sessions,
       output: args.output,
       verbose: args.verbose === true,
+      nesting: args.nesting,
       parallel: args.parallel,
       next: {
         done: isApplyOutdated ? adviseOnEdit : suggestCommandInSummary(origin, plan),
@@ -166,8 +169,8 @@ async function resumeRun(
       despiteFreeze: args.despiteFreeze,
       ...(onFailure && { onFailure }),
     })
-    if (code === exits.failed) await concludeFailedRun(storedRun, io)
-    if (code === exits.ok) await concludeRun(storedRun, io)
+    if (code === exits.failed) await concludeFailedRun(storedRun, args, io)
+    if (code === exits.ok) await concludeRun(storedRun, args, io)
     if (code === exits.ok) await releaseRestoredSet(storedRun, io)
     if (code === exits.ok && origin.by?.verb === 'backup' && !origin.by.trial) {
       const { trialRestoreNewBackupSet } = await import('./backupTrial.ts')
@@ -279,15 +282,15 @@ async function judgeRunAfterTryingNewPlan(run: StoredRun, state: RunState, evide
 }
 
 /** Ends a run that is done: unlocks the hosts that were unreachable at its end, and looks at its result again. */
-async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: Io): Promise<number> {
+async function concludeFinishedRun(run: StoredRun, args: ResumeArgs, io: Io): Promise<number> {
   const { at, plan, origin } = run
   const { freed, unreachable } = await releaseRun(run, 'ok', io)
-  const print = output === 'json' ? io.err : io.out
+  const print = args.output === 'json' ? io.err : io.out
   print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still locked are free: ${freed}`}\n`)
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
-  await concludeRun(run, io)
+  await concludeRun(run, args, io)
   const next = suggestCommandInSummary(origin, plan)
-  if (next !== '' && !io.isStage) io.err(`next: ${next}\n`)
+  if (next !== '' && !args.nesting?.isStage) io.err(`next: ${next}\n`)
   return exits.ok
 }
 

@@ -33,8 +33,6 @@ import type { PlannedRun, PlanRequest, RunArgs } from './planRequest.ts'
 interface FetchArgs extends RunArgs {
   /** Also fetches the sets that are older than the store's newest. */
   readonly wantsAll?: boolean
-  /** A set to fetch however old it is. */
-  readonly named?: string | undefined
 }
 
 const FOLDER_FOR_FETCHED_SETS = '.runbook/fetched'
@@ -68,25 +66,26 @@ export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io
 
 /**
  * Lists both stores before a restore, and fetches what `backup.to` lacks. One store with a set is enough, and the other only warns.
- * @returns the environment for the restore, which has a folder in place of a `backup.to` that cannot be read
+ * @returns the folder that stands in for a `backup.to` that cannot be read, if any
  * @throws CommandError if `backup.to` has no set, and none can be fetched
  */
 export async function gatherBackups(
   { file, topology, without }: ValidPlaybook,
-  args: FetchArgs,
+  typed: FetchArgs,
   io: Io,
-): Promise<Io> {
+): Promise<string | undefined> {
   const { backup } = topology
   const restic = backup?.restic
-  if (!restic) return io
-  const loud: Io = { ...io, out: io.err, isStage: true }
-  const open = <Result>(from: Io, work: (backups: OpenBackups) => Promise<Result>) =>
-    readBackupsQuietly(file, from, backups =>
+  if (!restic) return undefined
+  const args: FetchArgs = { ...typed, nesting: { ...typed.nesting, isStage: true } }
+  const loud: Io = { ...io, out: io.err }
+  const open = <Result>(work: (backups: OpenBackups) => Promise<Result>, backupFolder?: string) =>
+    readBackupsQuietly({ file, backupFolder }, io, backups =>
       work({ ...backups, playbook: { ...backups.playbook, without } }),
     )
   const hasSet = async ({ store }: OpenBackups) =>
     findNewestStoredMs(topology, await listBackupSummaries(store)) !== undefined
-  const hasSetOrError = await open(io, hasSet).catch((error: unknown) => {
+  const hasSetOrError = await open(hasSet).catch((error: unknown) => {
     if (error instanceof StoreError || error instanceof Unreachable) return error
     throw error
   })
@@ -94,18 +93,18 @@ export async function gatherBackups(
   const mayFetch = !args.continues && !(hasSetOrError === true && isAccepted(topology, SETS_NOT_FETCHED))
   if (typeof hasSetOrError === 'boolean') {
     if (mayFetch)
-      await open(io, backups =>
+      await open(backups =>
         hasSetOrError ? tryToFetch(backups, restic, args, loud) : fetchBackups(backups, args, loud),
       )
-    return io
+    return undefined
   }
   io.err(
     `warning[${SETS_NOT_FETCHED}] ${formatBackupLocation(backup.store)} cannot be read, so only the backups of the restic repository count: ${sanitizeOutput(hasSetOrError.message)}\n`,
   )
-  const withFolder = { ...io, backupFolder: FOLDER_FOR_FETCHED_SETS }
-  if (mayFetch) await open(withFolder, backups => tryToFetch(backups, restic, args, loud))
+  if (mayFetch) await open(backups => tryToFetch(backups, restic, args, loud), FOLDER_FOR_FETCHED_SETS)
   // An empty folder would let the loss pass for a first installation.
-  return (await open(withFolder, hasSet).catch(ignoreStoreError)) ? withFolder : io
+  const hasFetchedSet = await open(hasSet, FOLDER_FOR_FETCHED_SETS).catch(ignoreStoreError)
+  return hasFetchedSet ? FOLDER_FOR_FETCHED_SETS : undefined
 }
 
 async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchArgs, io: Io): Promise<void> {
@@ -130,7 +129,7 @@ async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchA
 export async function requireNoBackupInRepository(planned: PlannedRun): Promise<void> {
   const { request, hosts, io } = planned
   if (!hosts.observation.losses?.some(({ data }) => 'mayBeInRepository' in data)) return
-  await readBackupsQuietly(request.playbook.path, io, async backups => {
+  await readBackupsQuietly(request.playbook, io, async backups => {
     const { restic } = backups.spec
     if (!restic) return
     const { onPlan: _, stage: __, ...flags } = planned.args
@@ -210,7 +209,7 @@ async function copySets(
   backups: OpenBackups,
   restic: ResticSpec,
   listing: RepositoryListing,
-  { dryRun, wantsAll, named }: FetchArgs,
+  { dryRun, wantsAll, namedBackup }: FetchArgs,
   io: Io,
 ): Promise<boolean> {
   if (dryRun || listing.is !== 'read') return false
@@ -224,7 +223,7 @@ async function copySets(
       !stored.some(one => one.name === name && one.missing.length === 0)
     const wanted = wantsAll
       ? listing.sets.filter(isLacking)
-      : listSetsToFetch(playbook.topology, listing, stored, named)
+      : listSetsToFetch(playbook.topology, listing, stored, namedBackup)
     return wanted.filter(savedSet => !tried.has(savedSet))
   }
   await withConnectionToHosts(playbook, restic, io, async connection => {

@@ -168,7 +168,7 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
   if (request.out !== undefined) savePlanOrSnapshot(request.out, serializeSavedPlan(saved), io)
 }
 
-function reportSkippedHosts({ request, hosts, io }: PlannedRun, exitCode: number): number {
+function reportSkippedHosts({ request, hosts, args, io }: PlannedRun, exitCode: number): number {
   const skippedHosts = request.skipsUnneededHosts ? [] : listSkippedUnreachable(hosts.observation)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
   const isApply = request.by === undefined
@@ -181,7 +181,7 @@ function reportSkippedHosts({ request, hosts, io }: PlannedRun, exitCode: number
   const { left = [] } = hosts.observation.plan.without ?? {}
   const isOfSkippedHost = ({ step }: (typeof left)[number]) =>
     skippedHosts.includes(/@([^:]+)/.exec(step)?.[1] ?? '')
-  return request.by?.verb === 'restore' && (io.isStage || left.every(isOfSkippedHost))
+  return request.by?.verb === 'restore' && (args.stage || left.every(isOfSkippedHost))
     ? exits.ok
     : exits.failed
 }

@@ -2,20 +2,21 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import type { Product } from '../../compile/product.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
+import type { StoredFinding } from '../../plan/finding.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { DisplayFlags } from '../runs/display.ts'
 import type { ConsultRemedies } from '../runs/outdated.ts'
 import type { PlanCommand } from '../runs/runFolder.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
+import type { BackupChoice, ValidPlaybook } from '../observe/load.ts'
 import type { HostsRead, Purpose } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
 import type { Recording } from '../runs/updateRecord.ts'
 import type { Continuation, Plan } from '../../plan/step.ts'
 
 /** Options shared by all commands that show a plan and run it. */
-export interface RunArgs extends DisplayFlags {
+export interface RunArgs extends DisplayFlags, BackupChoice {
   readonly dryRun: boolean
   readonly yes?: boolean
   readonly parallel: number
@@ -39,6 +40,8 @@ export interface RunArgs extends DisplayFlags {
   readonly mergedCommit?: string
   /** Called with the plan before it is judged. */
   readonly onPlan?: (report: PlanReport) => void
+  /** Called with the risks that show only after the run. */
+  readonly onRisks?: (risks: readonly StoredFinding[]) => void
   /** An earlier plan of the same command, whose findings are not printed again. */
   readonly shownBefore?: PlanReport | undefined
   /** Set if the plan is a stage of `runbook repair`. It must then leave healthy members alone, and only its summary is shown. */

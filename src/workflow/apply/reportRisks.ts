@@ -11,12 +11,12 @@ import type { StartedRun } from '../runs/runFolder.ts'
 
 /**
  * Ends a command that has done its work despite risks: names them, and returns the exit code.
- * A stage leaves that to its repair. Team mode reads the lines that begin with `risk`.
+ * Team mode reads the lines that begin with `risk`.
  * @param work what is done, such as 'the restore'
  */
 export function reportRisks(code: number, work: string, findings: readonly StoredFinding[], io: Io): number {
   const risks = listRisks(findings)
-  if (code !== exits.ok || io.isStage || risks.length === 0) return code
+  if (code !== exits.ok || risks.length === 0) return code
   io.err(
     `AT RISK: ${work} is complete, but ${pluralize(risks.length, 'risk')} ${risks.length === 1 ? 'remains' : 'remain'}\n`,
   )
@@ -27,7 +27,7 @@ export function reportRisks(code: number, work: string, findings: readonly Store
   return exits.atRisk
 }
 
-/** Runs a command that makes plans, and then reports their risks. */
+/** Runs a command that makes plans, and then reports their risks. A stage leaves that to its repair. */
 export async function reportingRisks<Args extends RunArgs>(
   work: string,
   args: Args,
@@ -40,13 +40,13 @@ export async function reportingRisks<Args extends RunArgs>(
     args.onPlan?.(report)
   }
   const onRisks = (risks: readonly StoredFinding[]): void => void (findings = [...findings, ...risks])
-  const code = await command({ ...args, onPlan }, { ...io, onRisks })
-  return args.dryRun ? code : reportRisks(code, work, findings, io)
+  const code = await command({ ...args, onPlan, onRisks }, io)
+  return args.dryRun || args.nesting?.isStage ? code : reportRisks(code, work, findings, io)
 }
 
 /** The same for a command that makes no plan, and so knows only the risks of its run and that run's playbook. */
 export async function reportRisksOfRun(code: number, work: string, run: StartedRun, io: Io): Promise<number> {
-  if (code !== exits.ok || io.isStage) return code
+  if (code !== exits.ok) return code
   const playbook = await tryLoadPlaybookOfRun(run, io)
   return reportRisks(code, work, [...(playbook?.findings ?? []), ...(run.origin.risks ?? [])], io)
 }

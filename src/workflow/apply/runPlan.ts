@@ -36,10 +36,10 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
   await releaseHostsLeftBehind(planned)
   const run = createRun(planned)
   const code = await lockAndRun(playbook, report, { ...args, products }, buildJob(planned, run))
-  if (code === exits.failed) await concludeFailedRun(run, io)
+  if (code === exits.failed) await concludeFailedRun(run, args, io)
   if (code !== exits.ok) return rollBackRunIfRequested(code, planned, run.at.id)
   await warnOfNewAnonymousVolumes(playbook, run.plan, hosts, io)
-  await concludeRun(run, io, playbook)
+  await concludeRun(run, args, io, playbook)
   return code
 }
 
@@ -99,6 +99,7 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
     sessions,
     output: args.output,
     verbose: args.verbose === true,
+    nesting: args.nesting,
     report,
     parallel: args.parallel,
     ...(args.oneByOne && { oneByOne: true }),

@@ -39,7 +39,7 @@ export async function startClusterThenRun(
   const { code } = await planAndRun({ ...request, defer }, args, io)
   const { startRecipe } = chosen
   if (!startRecipe) return code
-  if (!io.isBrief)
+  if (!args.nesting?.isBrief)
     io.err(
       `the cluster ${request.playbook.topology.name} is stopped, or a part of it. This plan only starts that; a second plan will then make the remaining changes.\n`,
     )
@@ -51,7 +51,7 @@ export async function startClusterThenRun(
     io,
   )
   if (startup.code !== exits.ok || args.dryRun) return startup.code
-  const heading = io.isStage && {
+  const heading = args.stage && {
     introduce: () => 'Next plan of this stage, now that what was stopped runs:\n',
   }
   return startClusterThenRun({ ...request, ...heading }, args, io, starts + 1)

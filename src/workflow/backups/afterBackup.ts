@@ -37,21 +37,25 @@ import { withConnectionToHosts } from './registryHosts.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { forgetSnapshots, MEND_REPOSITORY_HELP } from './restic.ts'
 import { saveSetsInRepository } from './savedSets.ts'
+import type { StoredFinding } from '../../plan/finding.ts'
+import type { PlaybookSource } from '../observe/load.ts'
 import { addTakeovers, describeReplacedBackups, findNewTakeover } from './takeovers.ts'
 
 /**
  * Assesses the backup sets that a run has made, and says what they show.
  * @param createdName the set of `backup create`. If it shows no loss, the sets beyond `backup.keep` are deleted.
  * @param excludedHosts the hosts that the run has left out
+ * @returns the risks that the new backup shows
  */
 export async function concludeBackup(
-  file: string,
+  source: string | PlaybookSource,
   createdName: string | undefined,
   io: Io,
   excludedHosts: readonly HostName[] = [],
-): Promise<void> {
-  await disconnectAfter(await openBackups(file, io), async backups => {
+): Promise<readonly StoredFinding[]> {
+  return disconnectAfter(await openBackups(source, io), async backups => {
     const { store, spec, playbook } = backups
+    const { file } = playbook
     const reachable = { ...playbook, without: excludedHosts }
     const assessed = await withConnectionToHosts(reachable, [], io, connection =>
       failOnStoreError(assessNewBackups(backups, connection, io)),
@@ -64,7 +68,7 @@ export async function concludeBackup(
       settleLineage({ ...backups, playbook: reachable }, assessed, createdName, io),
     )
     const created = backupSets.find(({ name }) => name === createdName)
-    if (!created) return
+    if (!created) return []
     if (created.replacedAt !== undefined)
       io.err(
         `warning[${CLUSTER_REPLACED}] ${describeReplacedBackups([created])}\n  = help: stop this cluster's backups. If it is the one in use, see \`runbook explain ${CLUSTER_REPLACED}\`\n`,
@@ -72,7 +76,6 @@ export async function concludeBackup(
     await discardInterruptedUploads(store, backupSets, created)
     const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
     const doubts = listRisks(checkCaveats(playbook.topology, listCaveats(created.data)))
-    io.onRisks?.(doubts)
     if (
       mayReplaceOlderBackups &&
       doubts.length === 0 &&
@@ -102,6 +105,7 @@ export async function concludeBackup(
     if (isMarked(created)) io.err(`next: ${formatCommand({ verb: 'status', file })}\n`)
     // A trial follows, and ends with this hint.
     else if (!spec.isTried) io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
+    return doubts
   })
 }
 

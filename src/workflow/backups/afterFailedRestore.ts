@@ -10,19 +10,22 @@ import type { BadSnapshot } from './badSnapshots.ts'
 import { updateRepositoryHealth } from './hostRecords.ts'
 import { describeBadSnapshot, rememberSnapshotProblems } from './restic.ts'
 
-/** Notes the damage that a restore has met, so that its set is not taken again, and names the best other set. */
+/**
+ * Notes the damage that a restore has met, so that its set is not taken again, and names the best other set.
+ * @returns the command to type next
+ */
 export async function noteBadSnapshots(
   backups: OpenBackups,
   badSnapshots: readonly BadSnapshot[],
   restore: Pick<RestoreSource, 'only'> | undefined,
   io: Io,
-): Promise<void> {
+): Promise<string | undefined> {
   const { store, playbook } = backups
   const parts: string[] = []
   for (const { pointer, is } of badSnapshots) {
     const [name = '', file = ''] = pointer.split('/')
     const summary = await readBackupSummary(store, name)
-    if (!summary.set) return
+    if (!summary.set) return undefined
     const text = describeBadSnapshot(summary, file, is)
     await rememberSnapshotProblems(backups, summary, [{ file, text }], false, io)
     io.err(`Backup ${name} is damaged: ${text}.\n`)
@@ -40,13 +43,11 @@ export async function noteBadSnapshots(
       : 'No other backup has that data. Name a copy of the repository.\n',
   )
   const { volumes: volume, service, repository, path, to } = scope ?? {}
-  const next =
-    best && restore
-      ? formatCommand({
-          verb: 'restore',
-          file: playbook.file,
-          flags: { backup: best.name, volume, service, repository, path, to },
-        })
-      : formatCommand({ verb: 'explain', subject: REPOSITORY_UNHEALTHY })
-  if (!io.isStage) io.err(`next: ${next}\n`)
+  return best && restore
+    ? formatCommand({
+        verb: 'restore',
+        file: playbook.file,
+        flags: { backup: best.name, volume, service, repository, path, to },
+      })
+    : formatCommand({ verb: 'explain', subject: REPOSITORY_UNHEALTHY })
 }

@@ -41,12 +41,12 @@ async function rememberIfWhole(
 
 /** Counts a cluster's restore as a proof, if it has brought back all of its set. The restore stands even if the store is away by now. */
 export async function rememberOwnRestore(
-  file: string,
+  playbook: ValidPlaybook,
   backupName: string,
   run: RestoreRun,
   io: Io,
 ): Promise<void> {
-  await readBackupsQuietly(file, io, async backups => {
+  await readBackupsQuietly(playbook, io, async backups => {
     const { set: backupSet } = await readBackupSummary(backups.store, backupName)
     if (backupSet) await rememberIfWhole(backups, backupName, run, listProofsOfParts(backupSet, run), io)
   }).catch((error: unknown) => {
@@ -61,7 +61,7 @@ export async function rememberTakeover(
   at: string,
   io: Io,
 ): Promise<void> {
-  const failure = await readBackupsQuietly(playbook.path, io, async backups => {
+  const failure = await readBackupsQuietly(playbook, io, async backups => {
     const { set } = await readBackupSummary(backups.store, backupName)
     if (!set || !isBackupOf(playbook.topology, set, 'name')) return undefined
     const takeover = await findNewTakeover(backups.store, set, {

@@ -44,7 +44,7 @@ import { openSessions, type Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectRuntime } from '../observe/connect.ts'
 import { disconnectAfter } from '../observe/hostSessions.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { loadValidPlaybook, type PlaybookSource, type ValidPlaybook } from '../observe/load.ts'
 import { formatAge } from '../plans/snapshot.ts'
 import { listAssessedBackups } from './assessedBackups.ts'
 import { recordBackupDamageOnHosts } from './hostRecords.ts'
@@ -63,8 +63,8 @@ export interface OpenBackups {
   readonly sessions: Sessions
 }
 
-export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
-  const playbook = await loadValidPlaybook(file, io)
+export async function openBackups(source: string | PlaybookSource, io: Io): Promise<OpenBackups> {
+  const playbook = await loadValidPlaybook(source, io)
   const spec = requireBackupSpec(playbook)
   const { topology, folder } = playbook
   const { hosts, ssh } = topology
@@ -85,11 +85,11 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
 
 /** Opens the store for as long as `read` needs it, without printing the playbook's diagnostics or any warning. */
 export async function readBackupsQuietly<Result>(
-  file: string,
+  source: string | PlaybookSource,
   io: Io,
   read: (backups: OpenBackups) => Promise<Result>,
 ): Promise<Result> {
-  return disconnectAfter(await openBackups(file, { ...io, err: () => undefined }), read)
+  return disconnectAfter(await openBackups(source, { ...io, err: () => undefined }), read)
 }
 
 export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
@@ -383,10 +383,10 @@ export async function requireBackupInStore(
 
 async function findMissingBackupParts(
   backupName: string,
-  { path }: ValidPlaybook,
+  playbook: ValidPlaybook,
   io: Io,
 ): Promise<readonly string[] | { readonly unreadable: string }> {
-  return disconnectAfter(await openBackups(path, io), async ({ store, spec }) => {
+  return disconnectAfter(await openBackups(playbook, io), async ({ store, spec }) => {
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
       return { unreadable: `${formatBackupLocation(spec.store)} contains no backup set` }

@@ -245,13 +245,14 @@ function adviseOnLostTags(backupSet: BackupSet | undefined, wasRestored: boolean
 }
 
 async function readBackupToCompareWith(
-  { topology, path }: ValidPlaybook,
+  playbook: ValidPlaybook,
   name: string | undefined,
   io: Io,
 ): Promise<Expectation> {
+  const { topology } = playbook
   if (!topology.backup) return {}
   try {
-    return await readBackupsQuietly<Expectation>(path, io, async ({ store }) => {
+    return await readBackupsQuietly<Expectation>(playbook, io, async ({ store }) => {
       const backupSets = await listAssessedBackups(store, topology)
       const summary =
         name === undefined

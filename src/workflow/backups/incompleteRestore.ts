@@ -33,8 +33,7 @@ export async function noteIncompleteVolumes(
     incomplete,
     io,
   )
-  // A repair goes on, and reports the risk at its end.
-  if (incomplete.length === 0 || io.isStage || isAccepted(playbook.topology, COPY_DIFFERS)) return undefined
+  if (incomplete.length === 0 || isAccepted(playbook.topology, COPY_DIFFERS)) return undefined
   return new CommandError(
     'failed',
     `the restore has ended and the services run, but ${incomplete.join(', ')} lacks data, a grant or a login`,

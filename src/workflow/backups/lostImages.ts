@@ -266,12 +266,12 @@ function mayLackLostImagesUnnoticed(
 }
 
 async function readTagsIfPossible(
-  { path }: ValidPlaybook,
+  playbook: ValidPlaybook,
   backupSet: BackupSummary,
   io: Io,
 ): Promise<readonly ListedTag[] | undefined> {
   try {
-    return await readBackupsQuietly(path, io, ({ store }) => readPullableTags(store, backupSet))
+    return await readBackupsQuietly(playbook, io, ({ store }) => readPullableTags(store, backupSet))
   } catch (error) {
     if (error instanceof StoreError || error instanceof CommandError) return undefined
     throw error

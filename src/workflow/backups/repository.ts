@@ -11,6 +11,7 @@ import {
   nameSomeTags,
 } from '../../products/inventory/inventory.ts'
 import { listAssessedBackups, readInventory } from './assessedBackups.ts'
+import type { PlaybookSource } from '../observe/load.ts'
 import { findNamedOrBestBackup, type OpenBackups, readBackupsQuietly } from './backups.ts'
 import { pullRegistryTags } from './compare.ts'
 import { mustBeNamed } from '../../diagnosis/soundBackups.ts'
@@ -54,19 +55,19 @@ export async function findBackupWithRepository(
  * @throws CommandError 'failed' unless all of them can be pulled
  */
 export async function checkRestoredRepository(
-  file: string,
+  source: PlaybookSource,
   backupName: string,
   repository: string,
   without: readonly string[],
   io: Io,
 ): Promise<string> {
-  const { playbook, backedUp } = await readBackupsQuietly(file, io, async backups => ({
+  const { playbook, backedUp } = await readBackupsQuietly(source, io, async backups => ({
     playbook: backups.playbook,
     backedUp: await readInventory(backups.store, await readBackupSummary(backups.store, backupName)),
   }))
   const options = { isAfterRestore: true, extraQueryArgs: { repository } }
   const actual = await pullRegistryTags({ ...playbook, without }, options, io, inventory => inventory)
-  const help = `next: ${formatCommand({ verb: 'status', file })}`
+  const help = `next: ${formatCommand({ verb: 'status', file: source.file })}`
   if (!actual.tags)
     throw new CommandError('failed', `the images could not be checked: ${actual.unlisted}`, help)
   const expected = (backedUp?.tags ?? actual.tags).filter(tag => getRepository(tag) === repository)

@@ -36,9 +36,21 @@ import { parseOnlyFlag } from './onlyFlag.ts'
 import { listStackScriptsToParse } from '../../steps/language/stackScripts.ts'
 import { moveSingleSteps } from '../../steps/once.ts'
 
-export interface ValidPlaybook {
+/** What a restore or a repair has chosen in place of the playbook's own backups. */
+export interface BackupChoice {
+  /** The backup that a repair restores in place of the best one, because `--restore` names it alone. */
+  readonly namedBackup?: string | undefined
+  /** The folder with backups from the restic repository that stands in for `backup.to` while that cannot be read. */
+  readonly backupFolder?: string | undefined
+}
+
+/** All that is needed to load the same playbook again. */
+export interface PlaybookSource extends BackupChoice {
   /** The playbook's path as typed on the command line. */
   readonly file: string
+}
+
+export interface ValidPlaybook extends PlaybookSource {
   readonly path: string
   /** Base folder for the relative paths of files and secrets. */
   readonly folder: string
@@ -76,7 +88,7 @@ export interface ValidPlaybook {
 }
 
 type LoadArgs = [
-  file: string,
+  source: string | PlaybookSource,
   io: Io,
   prune?: boolean,
   without?: string | undefined,
@@ -100,12 +112,14 @@ interface LoadOptions {
 
 async function load(
   { toleratesRisks, needsNoVariables }: LoadOptions,
-  file: string,
+  given: string | PlaybookSource,
   io: Io,
   prune = false,
   without?: string,
   only?: string,
 ): Promise<ValidPlaybook> {
+  const { file, namedBackup, backupFolder }: PlaybookSource =
+    typeof given === 'string' ? { file: given } : given
   const path = resolve(io.cwd, file)
   const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetFlagAssignments(path)
   rememberSetValues(path, file, set)
@@ -124,7 +138,7 @@ async function load(
     name === loaded.file ? file : join(dirname(file), relative(dirname(path), resolve(io.cwd, name)))
   const additions = {
     ...(loaded.topology?.backup && { playbook: describeCopyForBackups(path, loaded) }),
-    ...withBackupFolder(loaded.topology, io),
+    ...withBackupFolder(loaded.topology, backupFolder),
     ...(getSandbox() !== undefined && { isInSandbox: true as const }),
     ...(toleratesRisks && { toleratesRisks }),
     ...(prune && { prune: true as const }),
@@ -180,7 +194,19 @@ async function load(
   const cluster = { written, sections: pickClusterSections(written), resolveWith }
   const hasOwnConnectTimeout = written.ssh?.connectTimeoutSeconds !== undefined
   const findings = [...(loaded.findings ?? []), ...clients.findings]
-  const common = { file, path, folder, digest, set, place, cluster, findings, hasOwnConnectTimeout }
+  const common = {
+    file,
+    namedBackup,
+    backupFolder,
+    path,
+    folder,
+    digest,
+    set,
+    place,
+    cluster,
+    findings,
+    hasOwnConnectTimeout,
+  }
   const reduced =
     topology.steps && excluded.length > 0
       ? moveSingleSteps({ ...topology, excludedHosts: excluded }, host => !excluded.includes(host))
@@ -207,7 +233,7 @@ function listUnsetVariables({ diagnostics }: LoadedPlaybook): readonly string[] 
   return missing.flatMap(({ message }) => /^'(\w+)' has no value/.exec(message)?.[1] ?? [])
 }
 
-function withBackupFolder(topology: Topology | undefined, { backupFolder }: Io): Pick<Topology, 'backup'> {
+function withBackupFolder(topology: Topology | undefined, backupFolder?: string): Pick<Topology, 'backup'> {
   if (!topology?.backup || backupFolder === undefined) return {}
   const { age } = topology.backup.store
   return { backup: { ...topology.backup, store: { directory: backupFolder, ...(age && { age }) } } }

@@ -25,7 +25,7 @@ import { CLUSTER_REPLACED } from '../../findings/restore.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { HostName, StoreAddress } from '../../plan/step.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   reportRestorableBackup,
@@ -159,11 +159,12 @@ type Listing = readonly BackupSummary[] | { readonly unreadable: string }
 
 /** Lists the sets for the choice of a restore. No choice can be made if the newest may be one that cannot be read, unless a person names another. */
 export async function listBackupsToChooseFrom(
-  { topology, folder, file }: ValidPlaybook,
+  playbook: ValidPlaybook,
   connection: Connection,
   io: Io,
 ): Promise<Listing> {
-  const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
+  const { topology, file } = playbook
+  const listing = await listBackups(playbook, connection, io)
   if ('unreadable' in listing) return listing
   const best = chooseRestore(topology, listing)?.source
   const { name = '', unreadable } = findUnreadableNewerBackup(listing, best) ?? {}
@@ -174,11 +175,12 @@ export async function listBackupsToChooseFrom(
 }
 
 export async function listBackups(
-  address: StoreAddress,
-  folder: string,
+  { topology, folder, namedBackup }: ValidPlaybook,
   { sessions, runtime: { reportBadFile }, backupStore }: Connection,
-  { env, namedBackup }: Io,
+  { env }: Io,
 ): Promise<Listing> {
+  const address = topology.backup?.store
+  if (!address) return []
   const list = async (store: Store) =>
     (await listBackupSummaries(store)).map(one =>
       one.name === namedBackup ? { ...one, isNamed: true as const } : one,

@@ -33,13 +33,13 @@ export async function addUnfetchedSets(
   connection: Connection,
   io: Io,
 ): Promise<Observation> {
-  const { topology, folder } = playbook
+  const { topology } = playbook
   const { backup } = topology
   if (!backup?.restic || isAccepted(topology, SETS_NOT_FETCHED)) return observation
   const { plan, facts, findings, losses = [], unreachable } = observation
   const reachable = { ...playbook, without: [...playbook.without, ...unreachable.keys()] }
   if (!(await isDataMissing(reachable, observation, connection))) return observation
-  const stored = await listBackups(backup.store, folder, connection, io)
+  const stored = await listBackups(playbook, connection, io)
   if ('unreadable' in stored) return observation
   const listing = await listRepositorySets(reachable, backup.restic, connection, io)
   const message = explainUnfetchedSets(topology, listing, stored)

@@ -13,11 +13,12 @@ import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts
 
 /** Reads the versions of the products that only a backup set has left. The hosts' record of them was lost too. */
 export async function readVersionsOfLostProducts(
-  { topology, folder }: ValidPlaybook,
+  playbook: ValidPlaybook,
   facts: Facts,
   connection: Connection,
   io: Io,
 ) {
+  const { topology } = playbook
   const { ucp, dtr, backup } = topology
   const isGone = (query: FactRef): boolean =>
     lookUpAnswer(query, facts) === null || isEngineStoppedWithEmptyDisk(facts, query.host)
@@ -25,7 +26,7 @@ export async function readVersionsOfLostProducts(
   const isDtrGone = dtr?.replicas.map(dtrReplicaQuery).every(isGone)
   const startsAnew = isAccepted(topology, 'RB1120')
   if (!backup || startsAnew || !(isUcpGone || isDtrGone)) return {}
-  const backupSets = await listBackups(backup.store, folder, connection, io)
+  const backupSets = await listBackups(playbook, connection, io)
   const source = 'unreadable' in backupSets ? undefined : chooseRestore(topology, backupSets)?.source
   if (!source || wasClusterResetSinceBackup(topology, facts, source.name)) return {}
   const { versions } = source.set

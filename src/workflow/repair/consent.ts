@@ -57,7 +57,7 @@ export async function requireConsent(
   stage: Stage,
   foreseen: readonly Stage[],
   report: PlanReport | undefined,
-  { file, topology }: ValidPlaybook,
+  { file, topology, namedBackup }: ValidPlaybook,
   consent: Consent,
   io: Io,
   { sources = [], hostsWithoutData = [] }: Stakes = {},
@@ -85,9 +85,9 @@ export async function requireConsent(
   const backupNames = [...backups].filter(name => !consent.backupNames.includes(name))
   const describeAge = (name: string) => describeBackupAge(sources.find(one => one.name === name)?.keptAt, io)
   const restores = backupNames.map(name => describeRestore(`${name} (${describeAge(name)})`, report))
-  if (restores.length > 0 && io.namedBackup !== undefined)
+  if (restores.length > 0 && namedBackup !== undefined)
     restores.unshift(
-      `Backup ${io.namedBackup}, which --restore names, is not in any store, or has no sound copy of this data`,
+      `Backup ${namedBackup}, which --restore names, is not in any store, or has no sound copy of this data`,
     )
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
   if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))

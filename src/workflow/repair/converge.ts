@@ -22,7 +22,7 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
   const { file } = args
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
-  const playbook = await loadValidPlaybook(file, io, false, args.without)
+  const playbook = await loadValidPlaybook(args, io, false, args.without)
   // A stopped cluster takes two plans, of which only the first can have been saved.
   let expected = saved
   const request: PlanRequest = {

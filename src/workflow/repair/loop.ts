@@ -61,16 +61,19 @@ interface RepairProgress {
 }
 
 /** Diagnoses the cluster, runs the most urgent stage, and looks again, until none is left. */
-export async function repairCluster(args: RepairArgs, commands: StageCommands, givenIo: Io): Promise<number> {
-  const backupNames = [...new Set(args.restore?.split(',').filter(Boolean))]
-  const [namedBackup, ...otherNames] = backupNames
-  let io: Io = {
+export async function repairCluster(
+  typed: RepairArgs,
+  commands: StageCommands,
+  givenIo: Io,
+): Promise<number> {
+  const backupNames = [...new Set(typed.restore?.split(',').filter(Boolean))]
+  let args = backupNames.length === 1 ? { ...typed, namedBackup: backupNames[0] } : typed
+  const io: Io = {
     ...givenIo,
-    ...(namedBackup !== undefined && otherNames.length === 0 && { namedBackup }),
     silences: createSilences(() => monotonicMs(givenIo.clock)),
   }
   requireConfirmableAndRunnable(args, io)
-  let written = await loadValidPlaybook(args.file, io)
+  let written = await loadValidPlaybook(args, io)
   let status = await readStatusAfterActiveRun(written, args, commands, io)
   const namedHosts = parseGiveUpFlag(args.giveUp, written, status)
   const consent: Consent = {
@@ -93,8 +96,8 @@ export async function repairCluster(args: RepairArgs, commands: StageCommands, g
     const stage = chooseNextRepairStage(status.assessment, progress, args)
     if (mustListRepository && needsBackup(stage, status)) {
       mustListRepository = false
-      io = await listAllStores(written, status, args, io)
-      written = await loadValidPlaybook(args.file, io)
+      args = { ...args, backupFolder: await listAllStores(written, status, args, io) }
+      written = await loadValidPlaybook(args, io)
       status = await readStatusAfterActiveRun(written, args, commands, io)
       continue
     }
@@ -141,13 +144,13 @@ function listAllStores(
   { diagnosis }: RepairSituation,
   args: RepairArgs,
   io: Io,
-): Promise<Io> {
+): Promise<string | undefined> {
   const { plan: _, out: __, ...flags } = args
   const playbook = { ...written, without: diagnosis.silent }
-  return gatherBackups(playbook, { ...flags, named: io.namedBackup }, io).catch((error: unknown) => {
+  return gatherBackups(playbook, flags, io).catch((error: unknown) => {
     if (!(error instanceof CommandError) || error.exit === 'interrupted') throw error
     io.err(`warning[${SETS_NOT_FETCHED}] no backup was fetched: ${error.message}\n`)
-    return io
+    return undefined
   })
 }
 
@@ -294,23 +297,21 @@ async function announceAndRunStage(
   const onPlan = ({ findings }: PlanReport): void => {
     hasShownErrors = findings.some(({ finding }) => finding.severity === 'error')
   }
-  const args: RepairArgs = { ...(isFirst ? typed : withoutSavedPlan), onPlan }
-  const onEnd = io.simulation?.onStage?.(stage.repair)
   // Only a new look at the cluster can tell whether the rest of a stopped stage is still right.
-  const stageIo: Io = { insteadOfResume: formatSameRepairCommand(typed), ...io, isStage: true, isBrief }
-  const code = await runRepairStage(stage, status, args, consent, commands, stageIo).catch(
-    (error: unknown) => {
-      if (error instanceof LossNotAgreed) {
-        progress.declinedLossError = error
-        show('  skipped, because it was not confirmed\n')
-        return undefined
-      }
-      const isRecoverable = error instanceof CommandError && RECOVERABLE_EXITS.includes(exits[error.exit])
-      if (!isRecoverable || args.dryRun || args.plan !== undefined) throw error
-      io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
-      return exits[error.exit]
-    },
-  )
+  const nesting = { insteadOfResume: formatSameRepairCommand(typed), isStage: true, isBrief } as const
+  const args: RepairArgs = { ...(isFirst ? typed : withoutSavedPlan), onPlan, nesting }
+  const onEnd = io.simulation?.onStage?.(stage.repair)
+  const code = await runRepairStage(stage, status, args, consent, commands, io).catch((error: unknown) => {
+    if (error instanceof LossNotAgreed) {
+      progress.declinedLossError = error
+      show('  skipped, because it was not confirmed\n')
+      return undefined
+    }
+    const isRecoverable = error instanceof CommandError && RECOVERABLE_EXITS.includes(exits[error.exit])
+    if (!isRecoverable || args.dryRun || args.plan !== undefined) throw error
+    io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
+    return exits[error.exit]
+  })
   onEnd?.(code ?? exits.unanswered)
   return code
 }

@@ -62,7 +62,7 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
-  const written = await loadValidPlaybook(file, io, false, without)
+  const written = await loadValidPlaybook(args, io, false, without)
   const playbook = await requirePlaybookWithManager(recipe, written, io)
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, `runbook repair FILE` rejoins them'
@@ -121,7 +121,7 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
   }
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
   const flags = args.out === undefined ? { giveUp: givenUp, without: listSkipped() } : { plan: args.out }
-  const isOwnDryRun = args.dryRun && !io.isStage && !args.continues
+  const isOwnDryRun = args.dryRun && !args.stage && !args.continues
   if (isOwnDryRun && code === exits.ok && (steps > 0 || args.out !== undefined))
     io.err(
       `next: ${formatCommand({ verb: 'recover', subject: recipe.name, file, flags: { ...flags, survivor } })}\n`,

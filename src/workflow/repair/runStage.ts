@@ -56,7 +56,7 @@ export interface StageCommands {
   readonly resume: Command<
     RepairArgs & { readonly run: string; readonly fromHost?: string; readonly replan: boolean }
   >
-  readonly abandon: Command<{ readonly run: string; readonly runsDir: string; readonly yes: boolean }>
+  readonly abandon: Command<Pick<RepairArgs, 'runsDir' | 'yes' | 'nesting'> & { readonly run: string }>
   readonly tryNewPlan: (io: Io) => TryNewPlan
 }
 
@@ -119,7 +119,7 @@ export async function runRepairStage(
     requireNoRunningCommands(stored, sessions, { announceWait: io.err }),
   )
   const code = await commands.abandon(
-    { run: stored.at.id, runsDir: args.runsDir, yes: true },
+    { run: stored.at.id, runsDir: args.runsDir, yes: true, nesting: args.nesting },
     { ...io, out: io.err },
   )
   // A silent host stays locked, and the others are free for the next stage.

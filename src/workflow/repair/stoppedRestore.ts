@@ -22,7 +22,7 @@ export function watchForStoppedRestore(args: RunsOfPlaybook, io: Io): () => Prom
     const ids = listIds().filter(id => !earlierIds.includes(id))
     const restore = ids.flatMap(id => ifReadable(() => loadRun(runsDir, id)) ?? []).findLast(isWholeRestore)
     if (!restore || replayJournal(restore).outcome === 'done') return
-    await concludeRun(restore, { ...io, isStage: true })
+    await concludeRun(restore, { nesting: { isStage: true } }, io)
   }
 }
 

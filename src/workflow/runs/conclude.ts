@@ -9,6 +9,7 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
+import type { RunArgs } from '../apply/planRequest.ts'
 import { listBadSnapshots } from '../backups/badSnapshots.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
@@ -21,6 +22,8 @@ import {
   suggestCommandAfterRollback,
   suggestCommandAfterRun,
 } from './runFolder.ts'
+
+type ConclusionArgs = Pick<RunArgs, 'nesting' | 'backupFolder' | 'onRisks'>
 
 /** A mark for lost data ends when its volume or service is restored whole. */
 const PARTIAL_RESTORE_KINDS = ['restore.path', 'restore.repository', 'restore.images']
@@ -71,11 +74,13 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
  */
 export async function concludeRun(
   { at, origin, plan }: StartedRun,
+  { nesting = {}, backupFolder, onRisks }: ConclusionArgs,
   io: Io,
   planned?: ValidPlaybook,
 ): Promise<void> {
   const { by } = origin
   const file = namePlaybook(origin, io)
+  const source = { file, backupFolder }
   if (by?.verb === 'backup' && by.trial) {
     const { concludeTrial } = await import('../backups/afterTrial.ts')
     return concludeTrial(file, by.set, readRunJournal(at).events, io)
@@ -83,7 +88,9 @@ export async function concludeRun(
   const { without } = getWithoutAndOnlyFlagValues(plan)
   if (by?.verb === 'backup' || plan.steps.some(({ kind }) => kind === 'backup.inventory')) {
     const { concludeBackup } = await import('../backups/afterBackup.ts')
-    await concludeBackup(file, by?.verb === 'backup' ? by.set : undefined, io, plan.without?.hosts)
+    const created = by?.verb === 'backup' ? by.set : undefined
+    const risks = await concludeBackup(source, created, io, plan.without?.hosts)
+    onRisks?.(risks)
   }
   const kindsOfRestore = by?.verb === 'restore' ? listKindsThatRan({ at, plan }) : []
   // A copy takes nobody's place.
@@ -93,12 +100,12 @@ export async function concludeRun(
   if (by?.verb === 'restore' && by.only?.repository !== undefined) {
     const { checkRestoredRepository } = await import('../backups/repository.ts')
     const skippedHosts = plan.without?.hosts ?? []
-    io.err(`${await checkRestoredRepository(file, by.set, by.only.repository, skippedHosts, io)}\n`)
+    io.err(`${await checkRestoredRepository(source, by.set, by.only.repository, skippedHosts, io)}\n`)
   }
   const dataSteps = plan.steps.filter(({ kind }) => !PARTIAL_RESTORE_KINDS.includes(kind))
   const restoredFiles = dataSteps.flatMap(({ run }) => run.flatMap(op => findDownloadedFile(op) ?? []))
   if (!mayLoseImages(origin) && restoredFiles.length === 0) return
-  const playbook = await loadValidPlaybook(file, { ...io, err: () => undefined }, false, without).catch(
+  const playbook = await loadValidPlaybook(source, { ...io, err: () => undefined }, false, without).catch(
     (error: unknown) => {
       // A resumed run needs no playbook, so it has not failed if that is gone.
       if (!(error instanceof CommandError) || error.exit !== 'invalid') throw error
@@ -113,7 +120,9 @@ export async function concludeRun(
   const { noteIncompleteVolumes } = await import('../backups/incompleteRestore.ts')
   const run = { plan, events: readRunJournal(at).events }
   // The comparison of a copy has its own verdict.
-  const incompleteness = playbook && !isCopy ? await noteIncompleteVolumes(playbook, run, io) : undefined
+  const noted = playbook && !isCopy ? await noteIncompleteVolumes(playbook, run, io) : undefined
+  // A repair goes on, and reports the risk at its end.
+  const incompleteness = nesting.isStage ? undefined : noted
   if (!mayLoseImages(origin)) {
     if (incompleteness) throw incompleteness
     return
@@ -152,13 +161,17 @@ export async function concludeRun(
     io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, restore)}\n`)
   }
   await Promise.all([takeover, compareTags().finally(() => takeover)])
-  if (playbook && by?.verb === 'restore') await rememberOwnRestore(file, by.set, run, io)
+  if (playbook && by?.verb === 'restore') await rememberOwnRestore(playbook, by.set, run, io)
   if (incompleteness) throw incompleteness
-  if (!io.isStage) io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
+  if (!nesting.isStage) io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
 }
 
 /** Notes the damaged snapshots on which a run has failed. The run's own result stands, even if the store cannot be opened here. */
-export async function concludeFailedRun({ at, origin, plan }: StartedRun, io: Io): Promise<void> {
+export async function concludeFailedRun(
+  { at, origin, plan }: StartedRun,
+  { nesting, backupFolder }: ConclusionArgs,
+  io: Io,
+): Promise<void> {
   if (!plan.steps.some(({ kind }) => kind === 'restic.open')) return
   const badSnapshots = listBadSnapshots(plan, replayJournal({ at, plan, past: readRunJournal(at) }))
   if (badSnapshots.length === 0) return
@@ -169,12 +182,13 @@ export async function concludeFailedRun({ at, origin, plan }: StartedRun, io: Io
     io.err(`next: ${formatCommand({ verb: 'backup verify', file: restore.from })}\n`)
     return
   }
-  await readBackupsQuietly(namePlaybook(origin, io), io, backups =>
+  const next = await readBackupsQuietly({ file: namePlaybook(origin, io), backupFolder }, io, backups =>
     failOnStoreError(noteBadSnapshots(backups, badSnapshots, restore, io)),
   ).catch((error: unknown) => {
     if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
     io.err(`warning: the damage to the backup could not be recorded: ${error.message}\n`)
   })
+  if (next && !nesting?.isStage) io.err(`next: ${next}\n`)
 }
 
 const namePlaybook = ({ named, playbook }: RunOrigin, { cwd }: Io): string =>

@@ -28,7 +28,20 @@ export interface Display {
   close(): Promise<string | undefined>
 }
 
+/** Describes the command of which a run is only a part. */
+export interface Nesting {
+  /** True if more follows the run, as in a repair. It then prints a short summary, and suggests no next command. */
+  readonly isStage?: true | undefined
+  /** True if a stage prints only its costs and its result. */
+  readonly isBrief?: boolean | undefined
+  /** True within `ci apply`, whose run folder ends with the job. It says itself how to go on. */
+  readonly isPipeline?: true | undefined
+  /** The command to suggest instead of `resume`, if the run's folder is temporary, or the run is a stage of a repair. */
+  readonly insteadOfResume?: string | undefined
+}
+
 export interface DisplayFlags {
+  readonly nesting?: Nesting | undefined
   readonly output: OutputKind
   readonly verbose?: boolean
   readonly commands?: boolean
@@ -121,7 +134,7 @@ function listFinishedStepsThatResumeSkips(events: readonly Event[] = []) {
 
 /** Prints the short log, and writes the plan and the verbose log to the run's folder. */
 function openShortLog(
-  { plan, at, past, report, runtime, io }: JournaledRun,
+  { plan, at, past, report, runtime, nesting, io }: JournaledRun,
   write: (text: string) => void,
   safely: CatchErrors,
 ): View {
@@ -132,7 +145,7 @@ function openShortLog(
   const short = createShortLogView(plan, {
     write,
     subjects: runtime.facts,
-    isBrief: io.isBrief === true,
+    isBrief: nesting?.isBrief === true,
     forecasts: report?.forecasts ?? [],
     endedEarlier: new Set(listFinishedStepsThatResumeSkips(past?.events).map(({ step }) => step)),
     fullLog: relative(io.cwd, path).startsWith('..') ? path : relative(io.cwd, path),

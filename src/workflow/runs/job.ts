@@ -9,6 +9,7 @@ import type { LeaseSnapshot } from '../../run/lease.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { RunReport } from '../../views/summary.ts'
+import type { Nesting } from './display.ts'
 import type { RunFolder } from './runFolder.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 
@@ -26,6 +27,7 @@ export interface JournaledRun {
   readonly sessions: Sessions
   readonly output: OutputKind
   readonly verbose?: boolean
+  readonly nesting?: Nesting | undefined
   /** The plan report that the user was shown before the run. Absent for a resumed run. */
   readonly report?: PlanReport
   readonly parallel: number

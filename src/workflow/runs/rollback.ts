@@ -154,6 +154,7 @@ export async function undoRun(
       sessions,
       output: args.output,
       verbose: args.verbose === true,
+      nesting: args.nesting,
       parallel: args.parallel,
       next: {
         done: suggestCommandAfterRollback(origin),

@@ -122,7 +122,9 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     )
   } catch (error) {
     await display.close()
-    io.err(`the run stopped unexpectedly; to continue it: ${io.insteadOfResume ?? job.next.resume}\n`)
+    io.err(
+      `the run stopped unexpectedly; to continue it: ${job.nesting?.insteadOfResume ?? job.next.resume}\n`,
+    )
     throw error
   } finally {
     display.stopTicking()
@@ -184,7 +186,8 @@ function createShownTextPrinter({ plan, io }: JournaledRun, display: Display): (
 }
 
 /** Stops the run gracefully on the first signal, and exits immediately on the second. */
-function handleSignals({ io, next, plan }: JournaledRun, journal: Journal, display: Display): Interrupt {
+function handleSignals(job: JournaledRun, journal: Journal, display: Display): Interrupt {
+  const { io, next, plan, nesting } = job
   const hasCleanup = plan.steps.some(({ cleanup }) => cleanup)
   const work = hasCleanup ? 'the running steps and the cleanup' : 'the running steps'
   const announceStop = (signal: NodeJS.Signals): void => {
@@ -195,7 +198,7 @@ function handleSignals({ io, next, plan }: JournaledRun, journal: Journal, displ
     journal.close()
     display.suspend()
     io.err(
-      `\nstopped now; commands already running on the hosts continue there\n${renderChanges()}next: ${io.insteadOfResume ?? next.resume}\n`,
+      `\nstopped now; commands already running on the hosts continue there\n${renderChanges()}next: ${nesting?.insteadOfResume ?? next.resume}\n`,
     )
     exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
   })
@@ -266,7 +269,7 @@ async function printSummary(
   startedOps: readonly Event[],
   startedMs: number,
 ): Promise<void> {
-  const { plan, at, past, runtime, io } = job
+  const { plan, at, past, runtime, nesting = {}, io } = job
   const suggestion = await suggestNextCommand(run, job)
   const report: RunReport = {
     plan,
@@ -296,8 +299,8 @@ async function printSummary(
     for (const command of buildFailureAnnotations(report)) io.annotate?.(command, 'err')
   const style = job.output === 'json' ? io.errStyle : io.outStyle
   const print = job.output === 'json' ? io.err : io.out
-  if (io.isStage && (run.outcome === 'done' || run.outcome === 'failed')) {
-    print(renderStageSummary(report, style, io.isBrief))
+  if (nesting.isStage && (run.outcome === 'done' || run.outcome === 'failed')) {
+    print(renderStageSummary(report, style, nesting.isBrief))
     return
   }
   const remedy = await job.next.remedy?.(report, suggestion.verb)
@@ -315,7 +318,7 @@ async function printSummary(
   const hasDiverged = [...run.steps.values()].some(step => step.failure?.why === 'diverged')
   if (!remedy && report.next === job.next.resume && hasDiverged)
     io.err(`or, to make a new plan from the current state: runbook resume ${runArgument} --replan\n`)
-  const mayResume = report.next !== NO_SUGGESTION && io.insteadOfResume === undefined
+  const mayResume = report.next !== NO_SUGGESTION && nesting.insteadOfResume === undefined
   if (run.outcome === 'failed' && mayResume) io.err(await formatWaiverOffer(job, run))
 }
 
@@ -367,16 +370,16 @@ interface Suggestion {
 }
 
 async function suggestNextCommand(run: Run, job: JournaledRun): Promise<Suggestion> {
-  const { next, io } = job
+  const { next, nesting = {} } = job
   if (run.outcome === 'done') return { line: typeof next.done === 'string' ? next.done : await next.done() }
   // The rollback that follows replaces this run, and has the last word.
   const willRollBack =
     run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)
   if (willRollBack) return { line: NO_SUGGESTION }
   // The rest of a stage may need the stages after it.
-  if ((run.outcome === 'stopped' || io.isStage) && io.insteadOfResume !== undefined)
-    return { line: io.insteadOfResume }
-  if (io.isPipeline) return { line: NO_SUGGESTION }
+  if ((run.outcome === 'stopped' || nesting.isStage) && nesting.insteadOfResume !== undefined)
+    return { line: nesting.insteadOfResume }
+  if (nesting.isPipeline) return { line: NO_SUGGESTION }
   const command = await next.failed?.(run)
   return command
     ? { line: formatCommand(command), verb: command.verb }

@@ -148,7 +148,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
 
 /** Sets the advice for a Ctrl-C that arrives before or after the run's steps. */
 function adviseOnInterruptedRun(
-  { at, plan, next, io }: LockedRun,
+  { at, plan, next, nesting: { isPipeline, insteadOfResume } = {}, io }: LockedRun,
   origin: RunOrigin,
   state: 'unstarted' | 'begun' | 'done',
 ): void {
@@ -157,12 +157,10 @@ function adviseOnInterruptedRun(
   const afterRun = origin.by?.verb === 'fetch' ? {} : { next: [status] }
   const adviceByState = {
     unstarted: { ifLocked: `runbook abandon ${formatRunArgument(at, io.cwd)}` },
-    begun: { next: [io.isPipeline ? status : next.resume] },
+    begun: { next: [isPipeline ? status : next.resume] },
     done: { ...afterRun, ifLocked: status },
   }
-  adviseIfInterrupted(
-    io.insteadOfResume === undefined ? adviceByState[state] : { next: [io.insteadOfResume] },
-  )
+  adviseIfInterrupted(insteadOfResume === undefined ? adviceByState[state] : { next: [insteadOfResume] })
 }
 
 async function recordIfRollback({ plan, continues: undoneIds = [] }: LockedRun, update: UpdateRecord) {

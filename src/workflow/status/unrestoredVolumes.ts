@@ -15,17 +15,18 @@ import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts
 
 /** Until its first backup, tells a swarm that was installed anew of the volumes that the store has from the swarm before it. */
 export async function adviseOnUnrestoredVolumes(
-  { topology, folder, file }: ValidPlaybook,
+  playbook: ValidPlaybook,
   facts: Facts,
   connection: Connection,
   io: Io,
 ): Promise<string | undefined> {
+  const { topology, file } = playbook
   const begunEmpty = locateVolumes(topology, facts).filter(
     one => one.is === 'home' && one.copy && !one.copy.isRestored,
   )
   if (!topology.backup || begunEmpty.length === 0 || isAccepted(topology, DATA_LOST)) return undefined
   if (rateNewestBackup(topology, facts).is !== 'none') return undefined
-  const backupSets = await listBackups(topology.backup.store, folder, connection, io)
+  const backupSets = await listBackups(playbook, connection, io)
   if ('unreadable' in backupSets) return undefined
   const swarmIds = listSwarmIds(topology, facts)
   for (const { volume } of begunEmpty) {

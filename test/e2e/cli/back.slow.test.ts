@@ -219,7 +219,7 @@ it('a run whose folder will be gone does not ask to be resumed when it is stoppe
   }
   out = err = ''
   const args: ApplyArgs = { ...running, file: 'own.yml', dryRun: false, yes: true }
-  expect(await apply(args, { ...cluster.io, insteadOfResume: 'runbook demo' })).toBe(130)
+  expect(await apply({ ...args, nesting: { insteadOfResume: 'runbook demo' } }, cluster.io)).toBe(130)
   expect(out).toMatch(/stopped, [^]*next: runbook demo\n$/)
 })
 
