@@ -1,33 +1,30 @@
-import type { Product } from '../compile/product.ts'
-import { means, withRisksThatBlock } from '../findings/finding.ts'
+import { means } from '../findings/finding.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan, Step } from '../plan/step.ts'
-import { productsForConverge } from '../procedures/catalog/forConverge.ts'
-import { products } from '../procedures/catalog/products.ts'
 import {
   keepFailedOldMembersStopped,
   listHostsLeftOutOfRebuiltCluster,
 } from '../procedures/faults/abandonedHosts.ts'
 import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults.ts'
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
-import { productsForRestore } from '../procedures/restore/products.ts'
 import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { monotonicMs } from '../run/runtime.ts'
-import { chooseRecipeToStartStoppedCluster } from '../procedures/recover/startStoppedCluster.ts'
-import { failOnStoreError, listProductsForBackup, requireBackupSpec } from '../workflow/backups/backups.ts'
-import { excludeHosts } from '../workflow/observe/excludeHosts.ts'
+import { failOnStoreError, requireBackupSpec } from '../workflow/backups/backups.ts'
 import type { Connection } from '../workflow/observe/hostSessions.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
-import { type Observation, observeHosts } from '../workflow/observe/observation.ts'
+import type { Observation } from '../workflow/observe/observation.ts'
 import type { Stage } from '../workflow/repair/stages.ts'
 import type { StatusContext } from '../workflow/status/observeCluster.ts'
 import type { PhasePlan } from './engine/context.ts'
 import type { ActiveFault } from './engine/state.ts'
 import { listActiveFaults, readHostFaults } from './engine/watch.ts'
-import { checkHealthyMembersStay } from '../procedures/catalog/healthyMembers.ts'
 import { verifyBackupForRestore } from '../workflow/backups/restoreSource.ts'
-import { checkQueriesAnswered } from '../diagnosis/unanswered.ts'
+import type { Io } from '../adapters/terminal/io.ts'
+import { buildBackupCommand, buildRecoverCommand, buildRestoreCommand } from '../workflow/apply/commands.ts'
+import { applyCommand, type Command, listErrors, planFor } from '../workflow/apply/planFor.ts'
+import { lookOnConnection } from '../workflow/observe/look.ts'
+import { buildCommandOfRepair } from '../workflow/status/forecastRepair.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'
 
 export function wrapStepsInPlan(
@@ -65,6 +62,7 @@ export async function buildPhasePlan(
   drillId: string,
   phase: Phase,
   connection: Connection,
+  io: Io,
 ): Promise<PhasePlan> {
   const { topology } = playbook
   if (phase.kind === 'fault') {
@@ -77,22 +75,22 @@ export async function buildPhasePlan(
     }))
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
-  const planWith = (subject: string, involved: readonly Product[]) =>
-    planFromHosts(playbook, phase, subject, involved, connection)
-  if (phase.kind === 'backup') return planWith('the backup', listProductsForBackup(playbook, drillId))
+  const planWith = (subject: string, command: Command) =>
+    planFromHosts(playbook, phase, subject, command, connection, io)
+  if (phase.kind === 'backup') return planWith('the backup', buildBackupCommand(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
-  const planRecovery = async (involved: readonly Product[]): Promise<PhasePlan> =>
-    withSplitBrainPrevented(await planWith(`the recipe ${recipe}`, involved), playbook, connection)
-  const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
-  if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
+  const planRecovery = async (command: Command): Promise<PhasePlan> =>
+    withSplitBrainPrevented(await planWith(`the recipe ${recipe}`, command), playbook, connection)
+  const known = findRecipeByName(recipe)
+  if (!known?.restores) return planRecovery(known ? buildRecoverCommand(known, lost) : applyCommand)
   // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
   // then is the backup verified, which is slow.
-  const { facts } = (await planRecovery(recipeProducts)).observed
+  const { facts } = (await planRecovery({ purpose: 'restore', products: known.products(lost) })).observed
   const readFacts = () => Promise.resolve(facts)
   const source = await verifyBackupOfDrill(openBackupsOfDrill(playbook, connection), drillId, { readFacts })
-  return withEarlierBackup(await planRecovery(productsForRestore(source)), source, drillId)
+  return withEarlierBackup(await planRecovery(buildRestoreCommand(source)), source, drillId)
 }
 
 /** Verifies the set that the drill has made, or else the one that a restore chooses. */
@@ -120,27 +118,14 @@ export async function buildStagePlan(
   phase: Phase,
   drillId: string,
 ) {
-  const { playbook, connection, facts, diagnosis } = context
-  const lost = diagnosis.silent
-  let source: RestoreSource | undefined
-  const chooseProducts = async (): Promise<readonly Product[]> => {
-    if (repair.verb === 'recover') return findRecipeByName(repair.recipe)?.products(lost) ?? []
-    if (repair.verb !== 'restore')
-      return (
-        chooseRecipeToStartStoppedCluster({ topology: playbook.topology, facts, lost })?.products(lost) ??
-        productsForConverge
-      )
-    source = await verifyBackupForRestore(openBackupsOfDrill(playbook, connection), repair.set)
-    return productsForRestore({
-      ...source,
-      isStage: true,
-      ...(repair.volumes && { only: { volumes: repair.volumes } }),
-    })
-  }
-  const involved = await chooseProducts()
-  const planned = await planFromHosts(playbook, phase, `the stage '${say}'`, involved, connection)
-  const [violation] = checkHealthyMembersStay(planned.plan, planned.observed.facts, playbook.topology)
-  if (violation) throw new Error(`${violation.code} ${violation.message}`)
+  const { playbook, connection, diagnosis, io } = context
+  const source =
+    repair.verb === 'restore'
+      ? await verifyBackupForRestore(openBackupsOfDrill(playbook, connection), repair.set)
+      : undefined
+  const command = buildCommandOfRepair(repair, playbook, diagnosis.silent, source)
+  if (!command) throw new Error(`a drill cannot run the stage '${say}'`)
+  const planned = await planFromHosts(playbook, phase, `the stage '${say}'`, command, connection, io)
   return withSplitBrainPrevented(withEarlierBackup(planned, source, drillId), playbook, connection)
 }
 
@@ -167,15 +152,17 @@ const RETRY_INTERVAL_MS = 5_000
 
 /** Reads the hosts and plans a drill phase. @throws Error if a host is unreachable or a safety rule refuses the plan */
 export async function planFromHosts(
-  { topology, digest }: ValidPlaybook,
+  playbook: ValidPlaybook,
   phase: Phase,
   subject: string,
-  involved: readonly Product[],
-  { runtime, sessions }: Connection,
+  command: Command,
+  connection: Connection,
+  io: Io,
 ): Promise<PhasePlan> {
+  const { runtime } = connection
   const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
-  const observe = async (): Promise<Observation> =>
-    excludeHosts(await observeHosts(topology, digest, involved, runtime, sessions, { without: lost }), lost)
+  const look = lookOnConnection({ ...playbook, without: lost }, connection, io)
+  const observe = async (): Promise<Observation> => (await planFor(command, look)).hosts.observation
   const isSettled = ({ findings }: Observation): boolean =>
     !findings.some(finding => means(finding, 'mayBeStale'))
   let observed = await observe()
@@ -189,10 +176,7 @@ export async function planFromHosts(
     throw new Error(
       `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
-  const unanswered = checkQueriesAnswered(topology, observed, observed.unanswered ?? [])
-  const work = phase.kind === 'restore' ? (['restore'] as const) : (['recover', 'rebuild'] as const)
-  const rated = phase.kind === 'backup' ? observed.findings : withRisksThatBlock(work, observed.findings)
-  const errors = [...unanswered, ...rated].filter(({ severity }) => severity === 'error')
+  const errors = listErrors(observed)
   if (errors.length > 0)
     throw new CommandError(
       'refused',

@@ -38,7 +38,7 @@ export async function rehearseDrillFaults(
   sampling: FaultSampling,
   io: Io,
 ): Promise<{ readonly events: readonly Event[]; readonly rehearsed: RehearsalResult }> {
-  const simulation = await simulateClusterBeforeDrill(loaded)
+  const simulation = await simulateClusterBeforeDrill(loaded, io)
   const baseline = await simulateDrill(loaded, simulation, [], io)
   const faults = baseline.calls * faultKinds.length
   const sampledIndexes = [

@@ -16,6 +16,7 @@ import { connectSimulator } from '../simulator/connect.ts'
 import type { Simulation } from '../simulator/simulation.ts'
 import { createSimulatedStore } from '../simulator/store.ts'
 import { createSimulatedHosts, createSimulationSetup } from '../workflow/plans/rehearsal.ts'
+import type { Connection } from '../workflow/observe/hostSessions.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { type Answers, getAnswer } from './answers.ts'
 import type { DrillContext, PhasePlan } from './engine/context.ts'
@@ -56,20 +57,20 @@ export async function runDrillSegment(
   const { drill, playbook, identity, spare } = validDrill
   const { from, url } = drill.canaries
   const attemptsByPhase = new Map<string, Set<string>>()
+  const connection =
+    time === 'simulated'
+      ? withSimulatedStore(spare ?? playbook, { runtime, sessions })
+      : { runtime, sessions }
   const planStage = async (phase: Phase, lost: readonly HostName[], isFirstStage: boolean) => {
-    const hasSimulatedStore = time === 'simulated' && playbook.topology.backup !== undefined
-    const backupStore = hasSimulatedStore && {
-      backupStore: openBackupsOfDrill(playbook, { runtime, sessions }).store,
-    }
     const attempts = getOrCompute(attemptsByPhase, phase.id, () => new Set<string>())
     const search = { drillId: id, lost, isFirstStage, attempts }
-    const found = await findNextStage(playbook, search, { runtime, sessions, ...backupStore }, io)
+    const found = await findNextStage(playbook, search, connection, io)
     return found && buildStagePlan(found.stage, found.context, phase, id)
   }
   const resumeOrBuildPlan = async (phase: Phase, name: string): Promise<PhasePlan | undefined> => {
     const savedPlan = readPhasePlan(name)
     const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === `${id}.${name}`)
-    const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, { runtime, sessions })
+    const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, connection, io)
     // A drill phase that has already started continues with its saved plan, even if the hosts have changed since.
     if (hasStarted && savedPlan !== undefined) {
       const observed = { facts: new Map(), refs: listPlanQueries(savedPlan) }
@@ -92,7 +93,7 @@ export async function runDrillSegment(
     ...(spare && {
       canaries: undefined,
       quorums: [],
-      runSparePhase: createSparePhaseRunner(job, spare, { runtime, sessions }),
+      runSparePhase: createSparePhaseRunner(job, spare, connection),
     }),
     width: MAX_PARALLEL_STEPS,
     watchSeconds: WATCH_SECONDS[time],
@@ -106,6 +107,11 @@ export async function runDrillSegment(
     answer: phase => getAnswer(phase, drill, job.answers, io),
     isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
   })
+}
+
+function withSimulatedStore(playbook: ValidPlaybook, connection: Connection): Connection {
+  if (!playbook.topology.backup) return connection
+  return { ...connection, backupStore: openBackupsOfDrill(playbook, connection).store }
 }
 
 function isBusinessHours(now: Date): boolean {
@@ -127,7 +133,10 @@ export function createSimulatedRuntime(
 }
 
 /** Installs the playbook on simulated hosts, and backs them up if the drill relies on an existing set. */
-export async function simulateClusterBeforeDrill({ playbook, drill }: ValidDrill): Promise<Simulation> {
+export async function simulateClusterBeforeDrill(
+  { playbook, drill }: ValidDrill,
+  io: Io,
+): Promise<Simulation> {
   const { simulation } = await createSimulatedHosts(playbook, playbook)
   const needsEarlierBackup =
     drill.spare !== undefined ||
@@ -138,9 +147,14 @@ export async function simulateClusterBeforeDrill({ playbook, drill }: ValidDrill
   const runId = 'before-the-drill'
   const phase = { kind: 'backup', id: 'backup', title: '' } as const
   // If the backup is refused, the drill's recovery reports that it finds no set.
-  const planned = await buildPhasePlan(playbook, drill, runId, phase, { runtime, sessions }).catch(
-    () => undefined,
-  )
+  const planned = await buildPhasePlan(
+    playbook,
+    drill,
+    runId,
+    phase,
+    withSimulatedStore(playbook, { runtime, sessions }),
+    io,
+  ).catch(() => undefined)
   const options = {
     runId,
     width: MAX_PARALLEL_STEPS,
@@ -160,7 +174,7 @@ function simulateSpareHosts({ topology }: ValidPlaybook, { clockMs, shared }: Si
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
   const { playbook, spare } = segment.validDrill
-  const cluster = await simulateClusterBeforeDrill(segment.validDrill)
+  const cluster = await simulateClusterBeforeDrill(segment.validDrill, segment.io)
   const simulation = spare ? simulateSpareHosts(spare, cluster) : cluster
   const clock = createVirtualClock(simulation.clockMs)
   const runtime = createSimulatedRuntime(spare ?? playbook, simulation, clock)

@@ -66,7 +66,7 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
 
   const planPhase = async (phase: Phase): Promise<PhasePlan> => {
     const planWith = (products: readonly Product[]) =>
-      planFromHosts(spare, phase, `the ${phase.kind}`, products, connection)
+      planFromHosts(spare, phase, `the ${phase.kind}`, { purpose: 'restore', products }, connection, io)
     if (phase.kind === 'claim') return planWith(productsToClaimSpareHosts(source, id))
     if (phase.kind === 'wipe') return planWith(productsToWipeSpareHosts(source))
     if (phase.kind !== 'check') return withEarlierBackup(await planWith(productsForCopy(source)), source, id)

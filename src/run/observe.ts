@@ -50,6 +50,18 @@ export async function readFactsFromHosts(
   const unreachable = new Map<HostName, Unreachable>()
   const unique = uniqueQueries(refs)
   const byHost = Map.groupBy(unique, ref => ref.host)
+  const { memory } = runtime
+  const accept = (key: string, fact: Fact | undefined, answer: Json): void => {
+    facts.set(key, answer)
+    if (fact?.secret) registerAllStringsAsSecrets(answer, runtime)
+  }
+  const isRecalled = (ref: FactRef): boolean => {
+    const answer = memory?.recall(factKey(ref))
+    if (answer === undefined) return false
+    accept(factKey(ref), runtime.facts.get(ref.fact), answer)
+    completed.add(factKey(ref))
+    return true
+  }
   /** Caches the queries whose results are arguments of other queries, so that each runs only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
   const readFact: LateFactReader = async (ref, pick) => {
@@ -70,8 +82,13 @@ export async function readFactsFromHosts(
     }
   }
   await Promise.all(
-    [...byHost].map(async ([host, hostRefs]) => {
+    [...byHost].map(async ([host, allRefs]) => {
       try {
+        // Even a host whose answers are all known must still be there, and not be left out.
+        if (memory?.leases) await sessions.to(host)
+        const knownLease = memory?.leases?.get(host)
+        if (knownLease) leases.set(host, knownLease)
+        const hostRefs = memory ? allRefs.filter(ref => !isRecalled(ref)) : allRefs
         // Build all commands first, so that their secrets are registered for masking before any output arrives.
         const queries = (await Promise.all([...combineQueriesPerFact(hostRefs, runtime)].map(prepare))).flat()
         if (queries.length === 0) return
@@ -84,7 +101,7 @@ export async function readFactsFromHosts(
             (ms, { fact }) => Math.max(ms, 1000 * (fact.timeoutSeconds ?? 0)),
             PROBE_TIMEOUT_MS,
           ),
-          ...(onLease && { onLease: (lease: LeaseStatus) => void leases.set(host, lease) }),
+          ...(onLease && !knownLease && { onLease: (lease: LeaseStatus) => void leases.set(host, lease) }),
         })
         const asking = { askedMs, answeredMs: runtime.clock.now() }
         const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
@@ -109,16 +126,21 @@ export async function readFactsFromHosts(
             failureReasons.set(key, reason)
             continue
           }
-          facts.set(key, answer)
-          if (fact.secret) registerAllStringsAsSecrets(answer, runtime)
+          accept(key, fact, answer)
+          memory?.note(key, answer, answer !== null && fact.silence?.isShownBy(answer, ref.args) === true)
         }
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         unreachable.set(host, error)
+        // A host that has stopped answering has no facts.
+        for (const ref of allRefs) facts.delete(factKey(ref))
       }
     }),
   )
-  for (const [host, lease] of pickInKeyOrder(byHost.keys(), leases)) onLease?.(host, lease)
+  for (const [host, lease] of pickInKeyOrder(byHost.keys(), leases)) {
+    memory?.leases?.set(host, lease)
+    onLease?.(host, lease)
+  }
   return {
     facts: pickInKeyOrder(unique.map(factKey), facts),
     failureReasons,

@@ -5,7 +5,7 @@ import type { ReportBadFile } from '../plan/stored.ts'
 import type { CopyImages } from './images.ts'
 import type { Bytes, Store, StoreWatcher } from './store.ts'
 import type { Redact } from './redact.ts'
-import type { Silences } from './silences.ts'
+import type { AnswerMemory } from './answerMemory.ts'
 
 /** Source of time for a run. Simulated hosts use a virtual clock. */
 export interface Clock {
@@ -60,7 +60,7 @@ export interface Runtime {
    */
   readonly maxPollPauseMs?: number
   /** Set within a repair. */
-  readonly silences?: Silences | undefined
+  readonly memory?: AnswerMemory | undefined
   readonly redact: Redact
   readonly reportBadFile?: ReportBadFile
   /** Returns the answer that `resume --answer` gives to this step's question, once. */

@@ -127,6 +127,8 @@ export interface Advice {
   readonly givesUp?: readonly string[]
   /** The way back as data, which the JSON leaves out. */
   readonly repair?: Repair
+  /** True if the first command shows the plan of `apply`. The JSON leaves it out. */
+  readonly showsPlan?: boolean
   /** True if `runbook repair` does this. */
   readonly isRepair?: true
 }
@@ -172,7 +174,9 @@ export function chooseAdviceToShow([mostUrgent, ...lessUrgent]: readonly Advice[
 }
 
 export function renderStatusJson(report: StatusReport): string {
-  const advice = report.advice.map(({ repair: _, heading: __, canRunMeanwhile: ___, ...one }) => one)
+  const advice = report.advice.map(
+    ({ repair: _, heading: __, canRunMeanwhile: ___, showsPlan: ____, ...one }) => one,
+  )
   return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.status/1', ...report, advice }))}\n`
 }
 

@@ -4,7 +4,6 @@ import type { Connect } from '../../hosts/session.ts'
 import type { Host } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Clock } from '../../run/runtime.ts'
-import type { Silences } from '../../run/silences.ts'
 import type { Style } from '../../views/layout.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { Terminal } from '../../views/screen.ts'
@@ -57,8 +56,6 @@ export interface Io {
   readonly redirect?: SandboxRedirect
   readonly simulation?: SimulationHooks
   readonly set?: readonly string[]
-  /** The memory of machines and exports that have not answered during this repair. */
-  readonly silences?: Silences
   /** Called for each playbook before its hosts are contacted. @throws CommandError if the playbook is not allowed */
   readonly admit?: (playbook: { readonly path: string; readonly digest: string }) => void
   /** Prompts the operator. @throws CommandError if the session is not interactive, or if `signal` cancels the prompt */

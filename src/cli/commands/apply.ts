@@ -5,22 +5,18 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
-import { products } from '../../procedures/catalog/products.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
-import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
+import { applyCommand } from '../../workflow/apply/planFor.ts'
 import { listRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
 import { loadValidPlaybook, loadPlaybookToApply } from '../../workflow/observe/load.ts'
-import { listOptionalHosts } from '../../compile/usedHosts.ts'
 import { applyMayFailFlag } from '../../workflow/observe/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import type { ForgeFlags } from '../../workflow/reviews/namedForge.ts'
-import { createRemedyConsultant } from '../../workflow/status/consult.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
-import { type RepeatCommand, createReplanner } from '../../workflow/apply/planAgain.ts'
 
 export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly file: string
@@ -82,24 +78,13 @@ async function planAndApply(typed: ApplyArgs, io: Io): Promise<number> {
   const style = args.output === 'json' ? io.errStyle : io.outStyle
   const isReplanned = (currentPlan: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
-  const applyAgain: RepeatCommand = (flags, { plan }, quiet) =>
-    apply(
-      {
-        ...flags,
-        file: playbook,
-        yes: false,
-        prune,
-        toleratesRisks: args.toleratesRisks === true,
-        ...getWithoutAndOnlyFlagValues(plan),
-      },
-      quiet,
-    )
+  // If the cluster is stopped, `apply` normally starts it first. With a saved plan or `--only`, it does not, because the
+  // user has chosen exactly which steps to run.
+  const startsCluster = () => (saved ?? only ?? args.continuation) === undefined
   const request: PlanRequest = {
     playbook: validPlaybook,
-    products,
+    command: { ...applyCommand, startsCluster },
     ...(pins && { pins }),
-    optionalHosts: plan => [...listOptionalHosts(validPlaybook.topology, plan), ...validPlaybook.without],
-    consultRemedies: createRemedyConsultant(io, createReplanner(applyAgain, io)),
     ...(args.brief !== undefined && { brief: args.brief }),
     ...(args.savesAs !== undefined && { out: args.savesAs }),
     async afterApproval(planned) {
@@ -120,10 +105,7 @@ async function planAndApply(typed: ApplyArgs, io: Io): Promise<number> {
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  // If the cluster is stopped, `apply` normally starts it first. With a saved plan or `--only`, it does not, because the
-  // user has chosen exactly which steps to run.
-  if ((saved ?? only ?? args.continuation) !== undefined) return (await planAndRun(request, args, io)).code
-  return startClusterThenRun(request, args, io)
+  return (await planAndRun(request, args, io)).code
 }
 
 /** Asks the user to confirm a plan that differs from the saved one, even if `--yes` was given. */

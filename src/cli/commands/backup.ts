@@ -25,6 +25,8 @@ import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import type { PlanReport } from '../../views/planReport.ts'
+import { buildBackupCommand } from '../../workflow/apply/commands.ts'
+import type { Command } from '../../workflow/apply/planFor.ts'
 import { fetchBackups } from '../../workflow/apply/fetchBackups.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest } from '../../workflow/apply/planRequest.ts'
@@ -34,7 +36,6 @@ import {
   type OpenBackups,
   openBackups,
   failOnStoreError,
-  listProductsForBackup,
   requireBackupSpec,
   findBackupProblems,
   rememberCheck,
@@ -84,25 +85,19 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     )
   const isNew = args.continues === undefined
   if (isNew && args.set !== undefined) await requireUnusedBackupName(args.set, args.file, io)
-  const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
   const hasLogin = await hasRegistryLogin(playbook, io)
   const isPlanRead = args.dryRun || !args.yes
   const advice = isPlanRead ? await tryOptionalStoreWork(args.file, io, adviseOnLastBackup) : undefined
   const lockSeconds = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout')
-  const listProducts = (killedName?: string) =>
-    listProductsForBackup(playbook, backupName, hasLogin, killedName).map(one =>
-      withResticLockTimeout(one, lockSeconds),
-    )
+  const buildCommand = (killedName?: string): Command => {
+    const command = buildBackupCommand(playbook, backupName, hasLogin, killedName)
+    return { ...command, products: command.products.map(one => withResticLockTimeout(one, lockSeconds)) }
+  }
   let shownBefore: PlanReport | undefined
   const request: PlanRequest = {
     playbook,
     introduce: () => wrapText(advice ?? '', io.outStyle.columns, '  ').join('\n'),
-    products: listProducts(),
-    by: { verb: 'backup', set: backupName },
-    // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
-    skipsUnneededHosts: true,
-    excludedHostsHelp: help,
-    alsoNeeded: playbook.topology.backup?.restic,
+    command: buildCommand(),
     requireApproval(report) {
       shownBefore = report
       return args.yes ? undefined : confirmPlan(report, io)
@@ -123,8 +118,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
         discardUnfinishedFiles(store, await readBackupSummary(store, dead.set)),
       )
-    const products = listProducts(dead.set)
-    return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
+    return planAndRun({ ...request, command: buildCommand(dead.set) }, { ...args, continues: [dead.run] }, io)
   })
   const { code, steps } = await attempt.catch(async (error: unknown) => {
     if (error instanceof CommandError) await noteRefusal(exits[error.exit])

@@ -133,11 +133,14 @@ async function planAndRunTrialRestore(
   const { set: backupName } = source.set
   const request: PlanRequest = {
     playbook,
-    products: productsForTrial({ ...source, only: { volumes } }, services),
-    by: { verb: 'backup', set: backupName, trial: volumes, ...(services.length > 0 && { services }) },
-    alsoNeeded: hasSnapshots(source) && source.restic,
-    skipsUnneededHosts: true,
-    excludedHostsHelp: 'this test restore does not need them',
+    command: {
+      by: { verb: 'backup', set: backupName, trial: volumes, ...(services.length > 0 && { services }) },
+      purpose: 'backup',
+      products: productsForTrial({ ...source, only: { volumes } }, services),
+      alsoNeeded: hasSnapshots(source) && source.restic,
+      skipsUnneededHosts: true,
+      excludedHostsHelp: 'this test restore does not need them',
+    },
     introduce: () => `Test restore of backup ${backupName}\n\n`,
     requireApproval: report => (args.yes === true ? undefined : confirmPlan(report, io)),
   }

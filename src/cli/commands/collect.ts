@@ -1,7 +1,7 @@
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { listCollectProducts } from '../../procedures/catalog/forCollect.ts'
+import { buildCollectCommand } from '../../workflow/apply/commands.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
@@ -30,12 +30,9 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
       'usage',
       'a mirror needs no garbage collection: it deletes cached images itself after a week',
     )
-  // Garbage collection must reach every registry host to make it read-only. A skipped host would still accept pushes, and
-  // the collection could delete those new images.
   const request: PlanRequest = {
     playbook,
-    products: listCollectProducts(args.untagged),
-    by: { verb: 'collect', ...(args.untagged && { untagged: true }) },
+    command: buildCollectCommand(args.untagged),
     requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
   return (await planAndRun(request, { ...args, onFailure: 'rollback' }, io)).code

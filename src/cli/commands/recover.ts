@@ -13,7 +13,6 @@ import { observeCluster } from '../../workflow/status/observeCluster.ts'
 import { reportStatus } from '../../workflow/status/statusReport.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/observe/readHosts.ts'
-import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
 import { type RecipeArgs, runRecipe } from '../../workflow/repair/runRecipe.ts'
 import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
@@ -87,7 +86,7 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
   const { observation } = hosts
   const readOnly = { ...playbook, topology: { ...playbook.topology, withoutPush: true as const } }
   const report = await observeCluster(readOnly, observation, hosts, io)
-    .then(context => reportStatus(context, { tryNewPlan: createDryRunReplanner(io) }))
+    .then(context => reportStatus(context))
     .finally(() => hosts.sessions.closeAll())
   const recipeList = {
     name: playbook.topology.name,

@@ -3,7 +3,6 @@ import { repairCluster } from '../../workflow/repair/loop.ts'
 import type { RepairArgs, StageCommands } from '../../workflow/repair/runStage.ts'
 import { closeRun } from './abandon.ts'
 import { backup } from './backup.ts'
-import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
 import { resume } from './resume.ts'
 
@@ -11,9 +10,5 @@ const fetchBackups: StageCommands['fetchBackups'] = (args, io) =>
   backup({ ...args, what: 'fetch', json: false }, io)
 
 export function repair(args: RepairArgs, io: Io): Promise<number> {
-  return repairCluster(
-    args,
-    { restore, resume, abandon: closeRun, fetchBackups, tryNewPlan: createDryRunReplanner },
-    io,
-  )
+  return repairCluster(args, { restore, resume, abandon: closeRun, fetchBackups }, io)
 }

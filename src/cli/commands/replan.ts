@@ -3,10 +3,14 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { listApprovalBranches, Unapproved } from '../../workflow/approvals/approvals.ts'
-import { getRunAddress, hasPlaybookChanged, type TryNewPlan } from '../../workflow/runs/outdated.ts'
-import { formatRunArgument, getVerb, type StartedRun } from '../../workflow/runs/runFolder.ts'
+import { getRunAddress, hasPlaybookChanged } from '../../workflow/runs/outdated.ts'
+import {
+  formatRunArgument,
+  getVerb,
+  listReplacedRunIds,
+  type StartedRun,
+} from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
-import { createReplanner, listRunsToReplace } from '../../workflow/apply/planAgain.ts'
 
 type ReplanArgs = Omit<RunArgs, 'dryRun'> & {
   readonly replan?: boolean
@@ -76,8 +80,6 @@ function adviseOnSigning(args: ReplanArgs, run: StartedRun, io: Io): string {
   ].join('\n  ')
 }
 
-export const createDryRunReplanner = (io: Io): TryNewPlan => createReplanner(repeatCommandOfRun, io)
-
 async function repeatCommandOfRun(
   { yes = false, ...args }: RunArgs & Pick<ReplanArgs, 'out'>,
   run: StartedRun,
@@ -85,7 +87,7 @@ async function repeatCommandOfRun(
 ): Promise<number> {
   const { plan, origin } = run
   const { by } = origin
-  const continues = listRunsToReplace(run)
+  const continues = [run.at.id, ...listReplacedRunIds(origin)]
   const common = {
     ...args,
     file: getRunAddress(run, io.cwd).file,
@@ -141,7 +143,7 @@ async function repeatCommandOfRun(
         ...by.only,
         ...(by.only?.volumes.length && { volume: by.only.volumes.join() }),
       }
-      return restore({ ...common, set: by.set, trustsArchives: common.dryRun, ...confirmation, ...scope }, io)
+      return restore({ ...common, set: by.set, ...confirmation, ...scope }, io)
     }
     case 'backup': {
       if (by.trial) {

@@ -1,7 +1,8 @@
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { canReset, resetProducts } from '../../procedures/reset/index.ts'
+import { canReset } from '../../procedures/reset/index.ts'
+import { resetCommand } from '../../workflow/apply/commands.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
@@ -22,11 +23,9 @@ export async function reset(args: ResetArgs, io: Io): Promise<number> {
       'usage',
       `${args.file} declares no UCP, swarm or registry, so there is nothing to uninstall`,
     )
-  // All hosts must be reachable, because a skipped host would stay a member of the deleted swarm.
   const request: PlanRequest = {
     playbook,
-    products: resetProducts,
-    by: { verb: 'reset' },
+    command: resetCommand,
     requireApproval: report =>
       requireClusterName(report, `This removes all of ${name} and cannot be undone`, args, io),
   }

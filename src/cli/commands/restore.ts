@@ -5,39 +5,25 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import { warnOfQuorumLoss } from '../../procedures/backup/rules.ts'
-import { products } from '../../procedures/catalog/products.ts'
-import { productsForRestore } from '../../procedures/restore/products.ts'
-import { hasSnapshots, type RestoreSource } from '../../procedures/restore/steps.ts'
-import { listRestorableData, summarizeRestore } from '../../procedures/restore/summary.ts'
-import { listBackedUpServices, nameServiceData } from '../../products/customServices/data.ts'
-import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
+import type { RestoreSource } from '../../procedures/restore/steps.ts'
+import { summarizeRestore } from '../../procedures/restore/summary.ts'
+import { listBackedUpServices } from '../../products/customServices/data.ts'
+import { listTrackedVolumes } from '../../products/volumes/declared.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
+import { buildRestoreCommand } from '../../workflow/apply/commands.ts'
+import { openRestore } from '../../workflow/backups/openRestore.ts'
 import { gatherBackups } from '../../workflow/apply/fetchBackups.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { type BackupHold, createBackupHold } from '../../workflow/backups/inUse.ts'
-import {
-  describeBackupAge,
-  failOnStoreError,
-  openBackups,
-  readBackupsQuietly,
-  rememberCheck,
-} from '../../workflow/backups/backups.ts'
-import { findBackupWithRepository } from '../../workflow/backups/repository.ts'
+import { describeBackupAge, readBackupsQuietly, requireBackupSpec } from '../../workflow/backups/backups.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
-import { readHosts } from '../../workflow/observe/readHosts.ts'
-import { type CheckOptions, verifyBackupForRestore } from '../../workflow/backups/restoreSource.ts'
-import type { Facts } from '../../plan/fact.ts'
-import { disconnectAfter } from '../../workflow/observe/hostSessions.ts'
-import { listQueriesToDetectRegistryLoss } from '../../diagnosis/loss.ts'
-import { readMissingFacts } from '../../workflow/observe/knownLoss.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { formatAge } from '../../workflow/plans/snapshot.ts'
-import { isCutOff, productsForCopy } from '../../procedures/copy/restore.ts'
-import { toSourceOfCopy, withOriginal } from '../../workflow/backups/original.ts'
+import { isCutOff } from '../../procedures/copy/restore.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { labelMachine } from '../../diagnosis/machines.ts'
 import { observeMachinesOfBackup } from '../../workflow/observe/formerMachines.ts'
@@ -56,11 +42,9 @@ export interface RestoreArgs extends RunArgs {
   readonly repository?: string
   /** The cluster's name, given to confirm without a prompt. */
   readonly yesName?: string
-  /** Skips reading the archives, for a dry run that only asks whether the plan is accepted. */
-  readonly trustsArchives?: boolean
 }
 
-type HeldArgs = RestoreArgs & { readonly hold?: BackupHold }
+type HeldArgs = RestoreArgs & { readonly only: RestoreSource['only']; readonly hold?: BackupHold }
 
 /** Rebuilds a cluster from a backup set. Checks the set before it shows the plan and asks for confirmation. */
 export const restore = (args: RestoreArgs, io: Io): Promise<number> =>
@@ -68,9 +52,20 @@ export const restore = (args: RestoreArgs, io: Io): Promise<number> =>
 
 async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(typed, io)
+  const playbook = await loadValidPlaybook(typed, io)
+  if (typed.from === undefined) requireBackupSpec(playbook)
+  else if ((typed.repository ?? typed.service) !== undefined)
+    throw new CommandError(
+      'usage',
+      '--from does not go with --repository or --service',
+      'restore the whole backup, or volumes',
+    )
+  const only = parseScopeFlags(typed, playbook)
   // A repair has listed the stores, and no host of a copy's original is asked.
   const mustListStores = !typed.stage && typed.from === undefined
-  const args = mustListStores ? { ...typed, backupFolder: await listAllStores(typed, io) } : typed
+  const fetchArgs = { ...typed, namedBackup: typed.set, yes: typed.yesName === playbook.topology.name }
+  const backupFolder = mustListStores ? await gatherBackups(playbook, fetchArgs, io) : typed.backupFolder
+  const args = { ...typed, only, backupFolder }
   if (args.dryRun) return verifyAndRestore(args, io)
   const hold = createBackupHold(io)
   const release = () =>
@@ -86,40 +81,20 @@ async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
   return code
 }
 
-async function listAllStores(args: RestoreArgs, io: Io): Promise<string | undefined> {
-  const playbook = await loadValidPlaybook(args.file, io)
-  // A wrong flag is refused before restic is installed.
-  if (playbook.topology.backup) parseScopeFlags(args, playbook)
-  return gatherBackups(
-    playbook,
-    { ...args, namedBackup: args.set, yes: args.yesName === playbook.topology.name },
-    io,
-  )
-}
-
 async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
-  const { playbook, restoreSource } = await (args.from === undefined
-    ? openVerifiedBackupSet(args, io)
-    : openSetOfOriginal(args.from, args, io))
-  const from = args.from !== undefined && { from: resolve(io.cwd, args.from) }
+  const { playbook, source: restoreSource } = await openRestore(args, io)
+  const from = args.from && resolve(io.cwd, args.from)
   const { set: backupName } = restoreSource.set
   const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
   const hint = brief ? ' (--dry-run lists every step)' : ''
   const takesPlaceOfCluster = !only && !from && isBackupOf(playbook.topology, restoreSource.set, 'name')
-  const lostMachines = takesPlaceOfCluster ? await findLostMachines(playbook, restoreSource, io) : []
+  const lostMachines = takesPlaceOfCluster ? await findLostMachines(playbook, restoreSource, args, io) : []
   const request: PlanRequest = {
     playbook,
-    products: from
-      ? productsForCopy(restoreSource)
-      : productsForRestore({ ...restoreSource, isStage: args.stage !== undefined }),
-    by: { verb: 'restore', set: backupName, ...(only && { only }), ...from },
-    ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
-    // A stage of `repair` carries out no edit.
-    ...(!args.stage && { listRestorable: topology => listRestorableData(topology, restoreSource) }),
+    command: buildRestoreCommand({ ...restoreSource, isStage: args.stage !== undefined }, from),
     formerMachines: args.stage ? lostMachines : [],
     introduce: report => describeRestore(playbook, restoreSource, report, args, io),
-    alsoNeeded: hasSnapshots(restoreSource) && restoreSource.restic,
     brief,
     async afterApproval() {
       const { hold } = args
@@ -154,8 +129,13 @@ async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
  * Asks the old machines by SSH, since NAT or a firewall may hide them from the new hosts.
  * One that serves now, or may, is not given up: the playbook may be a copy of one whose cluster lives.
  */
-async function findLostMachines(playbook: ValidPlaybook, { set }: RestoreSource, io: Io) {
-  const { serving, refusing, gone } = await observeMachinesOfBackup(playbook, set, io)
+async function findLostMachines(
+  playbook: ValidPlaybook,
+  { set }: RestoreSource,
+  { memory }: RunArgs,
+  io: Io,
+) {
+  const { serving, refusing, gone } = await observeMachinesOfBackup(playbook, set, io, memory)
   for (const machine of [...serving, ...refusing]) {
     const state = serving.includes(machine) ? 'still runs' : 'refuses the login, so it may still run'
     io.err(
@@ -208,74 +188,6 @@ function describeForeignSet(topology: Topology, source: RestoreSource, io: Io): 
     ]
   if (!topology.original || isCutOff(topology, source)) return [owner]
   return [owner, `  this does not cut ${topology.name} off, unless its playbook has \`copy: {}\``]
-}
-
-function describeWantedData(topology: Topology, only: RestoreSource['only']) {
-  const volumes = listTrackedVolumes(topology).filter(({ name }) => only?.volumes.includes(name))
-  const services = listBackedUpServices(topology).filter(({ name }) => name === only?.service)
-  return (
-    only && {
-      parts: [...volumes.map(nameVolumeData), ...services.map(nameServiceData)],
-      isAlone: true,
-      hasImages: only.repository !== undefined,
-    }
-  )
-}
-
-/** Reads the other environment's store, and asks none of its hosts. */
-async function openSetOfOriginal(from: string, args: HeldArgs, io: Io) {
-  if ((args.repository ?? args.service) !== undefined)
-    throw new CommandError(
-      'usage',
-      '--from does not go with --repository or --service',
-      'restore the whole backup, or volumes',
-    )
-  const copy = await loadValidPlaybook(args.file, io)
-  const only = parseScopeFlags(args, copy)
-  // The values of `--set` are the copy's.
-  return disconnectAfter(await openBackups(from, { ...io, set: [] }), async backups => {
-    const playbook = withOriginal(copy, backups.playbook, only ? 'part' : 'whole')
-    const options: CheckOptions = { ...args, log: line => io.err(`${line}\n`) }
-    const source = await verifyBackupForRestore(
-      backups,
-      args.set,
-      options,
-      describeWantedData(copy.topology, only),
-    )
-    return { playbook, restoreSource: { ...toSourceOfCopy(source, playbook), ...(only && { only }) } }
-  })
-}
-
-async function openVerifiedBackupSet(args: HeldArgs, io: Io) {
-  const backups = await openBackups(args, io)
-  try {
-    const only = parseScopeFlags(args, backups.playbook)
-    const { topology } = backups.playbook
-    const wanted = describeWantedData(topology, only)
-    const options: CheckOptions = {
-      ...args,
-      readFacts: () => readWhatIsLost(backups.playbook, io),
-      log: line => io.err(`${line}\n`),
-      ...(!args.dryRun && {
-        remember: (backupSet, problems) => rememberCheck(backups, backupSet, problems, io),
-      }),
-    }
-    const backupName =
-      only?.repository === undefined
-        ? args.set
-        : await failOnStoreError(findBackupWithRepository(backups, args.set, only.repository))
-    const source = await verifyBackupForRestore(backups, backupName, options, wanted)
-    return { playbook: backups.playbook, restoreSource: only ? { ...source, only } : source }
-  } finally {
-    await backups.sessions.closeAll()
-  }
-}
-
-async function readWhatIsLost(playbook: ValidPlaybook, io: Io): Promise<Facts> {
-  const hosts = await readHosts(playbook, products, 'look', io, { purpose: 'restore' })
-  const { facts, unreachable } = hosts.observation
-  const queries = listQueriesToDetectRegistryLoss(playbook.topology, facts)
-  return disconnectAfter(hosts, () => readMissingFacts(queries, facts, [...unreachable.keys()], hosts))
 }
 
 function parseScopeFlags(args: RestoreArgs, playbook: ValidPlaybook): RestoreSource['only'] {

@@ -46,7 +46,8 @@ import { readFolderEvidence, explainEditedSteps, readHostEvidence } from '../../
 import { parseWaiver, requireWaivable } from '../../workflow/runs/waivers.ts'
 import { readVerdictAfterRun } from '../../workflow/status/verdictAfterRun.ts'
 import { createRemedyConsultant } from '../../workflow/status/consult.ts'
-import { finishRunWithNewPlan, createDryRunReplanner } from './replan.ts'
+import { finishRunWithNewPlan } from './replan.ts'
+import { planRunAgain } from '../../workflow/apply/planAgain.ts'
 import { prepareContinuation, requireEditableRun } from '../../workflow/runs/continuation.ts'
 import { type Assumptions, settleOpenSteps } from '../../workflow/runs/settleSteps.ts'
 import { readBackupsQuietly } from '../../workflow/backups/backups.ts'
@@ -134,7 +135,7 @@ async function resumeRun(
     for (const change of changes) io.err(`${change}; the resumed run still follows its original plan\n`)
     const adviseOnEdit = async (): Promise<string> => {
       const apply = adviseApply(storedRun, io.cwd)
-      const isRefused = (await createDryRunReplanner(io)(storedRun)).isAccepted === false
+      const isRefused = (await planRunAgain(storedRun, io)).isAccepted === false
       return formatCommand(isRefused ? { verb: 'status', file: apply.file } : apply)
     }
     // Another `apply` would carry out the whole procedure again.
@@ -157,9 +158,9 @@ async function resumeRun(
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, {
           isOutdated: changes.length > 0,
-          tryNewPlan: createDryRunReplanner(io),
+          tryNewPlan: run => planRunAgain(run, io),
         }),
-        remedy: createFailedRunAdviser(storedRun, createRemedyConsultant(io, createDryRunReplanner(io))),
+        remedy: createFailedRunAdviser(storedRun, createRemedyConsultant(io)),
       },
       readVerdict: () => readVerdictAfterRun(storedRun, io),
       io,
@@ -276,8 +277,7 @@ async function releaseLocksThatWouldBlockNextApply(run: StoredRun, state: RunSta
 }
 
 async function judgeRunAfterTryingNewPlan(run: StoredRun, state: RunState, evidence: RunEvidence, io: Io) {
-  const replanAsDryRun = createDryRunReplanner(io)
-  const newPlan = state.is === 'outdated' ? await replanAsDryRun(run) : undefined
+  const newPlan = state.is === 'outdated' ? await planRunAgain(run, io) : undefined
   return judgeRun({ ...readFolderEvidence(run), ...evidence, isNewPlanAccepted: newPlan?.isAccepted })
 }
 

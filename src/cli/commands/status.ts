@@ -24,7 +24,6 @@ import { watchStatus } from '../../workflow/status/watch.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
 import type { Observation } from '../../workflow/observe/observation.ts'
-import { createDryRunReplanner } from './replan.ts'
 
 export interface StatusArgs {
   readonly file: string
@@ -107,7 +106,7 @@ async function withStatusReportCollector<T>(
     const observed = unusedFirstObservation ?? (await observeAgain(playbook, firstRead, io))
     unusedFirstObservation = undefined
     const context = await observeCluster(playbook, observed, firstRead, io)
-    const report = await reportStatus(context, { overdue, tryNewPlan: createDryRunReplanner(io) })
+    const report = await reportStatus(context, { overdue })
     return { ...report, ...reportActiveDrillFaults(context) }
   }
   const hosts = [...new Set(observation.refs.map(({ host }) => host))].sort()

@@ -175,10 +175,13 @@ async function openRepository(
   const listAfter = async (products: readonly Product[]): Promise<RepositoryListing> => {
     const request: PlanRequest = {
       playbook,
-      products,
-      by: { verb: 'fetch' },
-      skipsUnneededHosts: true,
-      excludedHostsHelp: 'fetching the backups does not need them',
+      command: {
+        by: { verb: 'fetch' },
+        purpose: 'fetch',
+        products,
+        skipsUnneededHosts: true,
+        excludedHostsHelp: 'fetching the backups does not need them',
+      },
       requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
     }
     const { code } = await planAndRun(request, args, io)

@@ -1,52 +1,72 @@
-import { dirname } from 'node:path'
-import { CommandError, exits } from '../../adapters/terminal/exit.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import type { NewPlan } from '../../diagnosis/restOfRun.ts'
 import { means } from '../../findings/finding.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import type { PlanReport } from '../../views/planReport.ts'
-import type { RunArgs } from './planRequest.ts'
-import type { TryNewPlan } from '../runs/outdated.ts'
-import { listReplacedRunIds, type StartedRun } from '../runs/runFolder.ts'
+import { findRecipeByName } from '../../procedures/recover/recipes.ts'
+import { openRestore } from '../backups/openRestore.ts'
+import { loadPlaybookToApply, loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { lookAtHosts } from '../observe/look.ts'
+import { applyMayFailFlag } from '../observe/mayFail.ts'
+import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
+import { getRunAddress, hasPlaybookChanged, type PlanTrial } from '../runs/outdated.ts'
+import type { StartedRun } from '../runs/runFolder.ts'
+import {
+  buildBackupCommand,
+  buildCollectCommand,
+  buildRecoverCommand,
+  buildRestoreCommand,
+  convergeCommand,
+  resetCommand,
+} from './commands.ts'
+import { applyCommand, type Command, listErrors, listMissingHosts, planFor } from './planFor.ts'
 
-/** Runs a command once more, to replace a run of it. */
-export type RepeatCommand = (args: RunArgs, run: StartedRun, io: Io) => Promise<number>
-
-export const listRunsToReplace = ({ at, origin }: StartedRun) => [at.id, ...listReplacedRunIds(origin)]
-
-/** Returns a function that makes a run's plan again, as a silent dry run. */
-export function createReplanner(repeat: RepeatCommand, io: Io): TryNewPlan {
-  const mute = (): void => undefined
-  const { simulation } = io
-  const silent: Io = {
-    ...{ ...io, out: mute, err: mute, page: mute, annotate: mute },
-    ...(simulation && { simulation: { ...simulation, onPlan: mute } }),
+/** Returns the plan that a run's command would make now. */
+export async function planRunAgain(run: StartedRun, givenIo: Io): Promise<PlanTrial> {
+  const io = { ...givenIo, err: () => undefined }
+  try {
+    const [playbook, command] = (await loadCommandOfRun(run, io)) ?? []
+    if (!playbook || !command) return { isAccepted: undefined, newPlan: undefined }
+    const planned = await planFor(command, lookAtHosts(playbook, 'look', io))
+    const { observation, sessions } = planned.hosts
+    await sessions.closeAll()
+    if (listMissingHosts(planned).length > 0) return { isAccepted: false, newPlan: undefined }
+    const errors = listErrors(observation)
+    // The run had its backup when it began, and its own changes outdate that.
+    const refusal = errors.find(finding => !means(finding, 'backupRequired'))?.message
+    return { isAccepted: errors.length === 0, newPlan: { ...observation, refusal } }
+  } catch (error) {
+    if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
+    const lacksSecret = error instanceof CommandError && error.exit === 'unanswered'
+    return { isAccepted: lacksSecret ? undefined : false, newPlan: undefined }
   }
-  return async run => {
-    let newPlan: NewPlan | undefined
-    const onPlan = ({ plan, facts, findings }: PlanReport): void => {
-      const errors = findings.map(({ finding }) => finding).filter(({ severity }) => severity === 'error')
-      // The run had its backup when it began, and its own changes outdate that.
-      const error = errors.find(finding => !means(finding, 'backupRequired'))
-      newPlan = { plan, facts, refusal: error?.message }
-    }
-    const runsDir = dirname(run.at.folder)
-    const args = {
-      dryRun: true,
-      output: 'plain',
-      parallel: 1,
-      runsDir,
-      onPlan,
-      continues: listRunsToReplace(run),
-    } as const
-    const isAccepted = await repeat(args, run, silent).then(
-      code => code === exits.ok,
-      (error: unknown) => {
-        if (error instanceof Unreachable) return false
-        if (!(error instanceof CommandError)) throw error
-        return error.exit === 'unanswered' ? undefined : false
-      },
-    )
-    return { isAccepted, newPlan }
+}
+
+/** Returns undefined for a command that is no single plan: a fetch, a test restore or a migration. */
+async function loadCommandOfRun(run: StartedRun, io: Io): Promise<[ValidPlaybook, Command] | undefined> {
+  const { plan, origin } = run
+  const { by } = origin
+  const { file } = getRunAddress(run, io.cwd)
+  const { without, only } = getWithoutAndOnlyFlagValues(plan)
+  if (by === undefined) {
+    // An edit is judged as by `apply`.
+    const load = (await hasPlaybookChanged(run, io)) ? loadPlaybookToApply : loadValidPlaybook
+    const loaded = await load(file, io, origin.prune, without, only)
+    const { continues } = plan
+    const topology = { ...loaded.topology, isResumed: true as const, ...(continues && { continues }) }
+    const startsCluster = () => (only ?? continues) === undefined
+    return [applyMayFailFlag({ ...loaded, topology }, origin.mayFail), { ...applyCommand, startsCluster }]
   }
+  if (by.verb === 'restore') {
+    const { playbook, source } = await openRestore({ file, ...by, trustsArchives: true, dryRun: true }, io)
+    return [playbook, buildRestoreCommand(source, by.from)]
+  }
+  const keepsWithout = by.verb === 'recover' || by.verb === 'converge'
+  const playbook = await loadValidPlaybook(file, io, false, keepsWithout ? without : undefined)
+  if (by.verb === 'converge') return [playbook, convergeCommand]
+  if (by.verb === 'reset') return [playbook, resetCommand]
+  if (by.verb === 'collect') return [playbook, buildCollectCommand(by.untagged)]
+  if (by.verb === 'backup' && !by.trial && playbook.topology.backup)
+    return [playbook, buildBackupCommand(playbook, by.set, false)]
+  const recipe = by.verb === 'recover' ? findRecipeByName(by.recipe) : undefined
+  return recipe && [playbook, buildRecoverCommand(recipe, playbook.without)]
 }

@@ -16,24 +16,15 @@ import { renderPlanBeforeRun } from '../runs/display.ts'
 import { readRecentDurations } from '../runs/durations.ts'
 import { loadReplacedRun } from '../runs/runFolder.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
-import type { Planned } from '../observe/appliedPlaybook.ts'
-import { excludeUnneededUnreachable, excludeHostsThatRestoreCanSpare } from '../observe/excludeHosts.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
-import { excludeUnreachableHostsThatMayFail, listSkippedUnreachable } from '../observe/mayFail.ts'
+import { listSkippedUnreachable } from '../observe/mayFail.ts'
 import { formatOnlyFlagValueForHosts } from '../observe/onlyFlag.ts'
-import { type HostsRead, readHosts, requireReachable } from '../observe/readHosts.ts'
-import { warnOfUnseenCluster } from '../observe/unseen.ts'
-import { planTowardBaseline } from './towardRecord.ts'
+import { type HostsRead, requireReachable } from '../observe/readHosts.ts'
+import { findEnginesToStart } from '../../diagnosis/sleepingCluster.ts'
+import { lookAtHosts } from '../observe/look.ts'
+import { type Command, type CommandPlan, listErrors, planFor } from './planFor.ts'
 import { requireReadyToRun, requireValidPlan } from './planGuards.ts'
-import {
-  choosePlanStream,
-  getPurpose,
-  type PlannedRun,
-  type PlanRequest,
-  type RunArgs,
-} from './planRequest.ts'
+import { choosePlanStream, type PlannedRun, type PlanRequest, type RunArgs } from './planRequest.ts'
 import { runPlan } from './runPlan.ts'
-import type { Observation } from '../observe/observation.ts'
 import { checkRepeatedSteps } from '../runs/repeatedSteps.ts'
 
 const GONE_HOST_HELP = `; if a host is gone for good, ${RETIRE_NODE}`
@@ -46,92 +37,97 @@ export function requireRunnable({ dryRun, parallel }: RunArgs, io: Io): void {
 }
 
 /**
- * Builds a plan, shows it, asks for approval and runs it. Used by every command that changes hosts.
- * @returns the exit code, and the number of steps that were due to run
+ * Most plans that only start. Just running managers can tell whether the swarm counts on a stopped one that has left the
+ * playbook, and just a swarm with a leader tells on which nodes its volumes lie.
  */
-export async function planAndRun(
-  givenRequest: PlanRequest,
-  args: RunArgs,
-  io: Io,
-): Promise<{ readonly code: number; readonly steps: number }> {
+const MAX_START_PLANS = 3
+
+interface Outcome {
+  readonly code: number
+  /** The number of steps that were due to run. */
+  readonly steps: number
+}
+
+/** Builds a plan, shows it, asks for approval and runs it. Used by every command that changes hosts. */
+export async function planAndRun(request: PlanRequest, args: RunArgs, io: Io, starts = 0): Promise<Outcome> {
   requireNoStopRequest()
-  const { playbook, hosts } = await readRequiredHosts(givenRequest, args, io)
-  const request = { ...givenRequest, playbook }
+  const look = lookAtHosts(request.playbook, args.dryRun ? 'look' : 'change', io, {
+    pins: request.pins,
+    memory: args.memory,
+  })
+  const planned = await planFor(
+    args.stage ? { ...request.command, sparesHealthyMembers: true } : request.command,
+    look,
+  )
+  const { playbook, command, hosts } = planned
+  const isStart = command.purpose === 'start'
+  let outcome: Outcome
   try {
-    if (request.defer?.(hosts.observation, playbook.topology) === true) return { code: exits.ok, steps: 0 }
-    const planned = await buildPlanAndReport(request, hosts, args, io)
-    const steps = countPendingSteps(planned.report)
-    await printAndSavePlan(planned)
-    await requireValidPlan(planned)
-    if (args.dryRun) return { code: exits.ok, steps }
-    await requireReadyToRun(planned)
-    await request.requireApproval(planned.report, planned.saved)
-    await args.stage?.requireConsent(planned.report)
-    await request.afterApproval?.(planned)
-    const code = await runPlan(planned)
-    return { code: reportSkippedHosts(planned, code), steps }
+    await requireHostsReady(planned, args, io)
+    // Errors that show only once the cluster has started may need another stage, so a repair diagnoses it again.
+    if (args.stage && starts > 0 && !isStart && listErrors(hosts.observation).length > 0)
+      return { code: exits.ok, steps: 0 }
+    if (isStart && !args.nesting?.isBrief)
+      io.err(
+        `the cluster ${playbook.topology.name} is stopped, or a part of it. This plan only starts that; a second plan will then make the remaining changes.\n`,
+      )
+    outcome = await showAndRun(await buildPlanAndReport({ ...request, playbook, command }, hosts, args, io))
   } catch (error) {
-    throw withPlaybookPath(error, request.playbook.file)
+    throw withPlaybookPath(error, playbook.file)
   } finally {
     await hosts.sessions.closeAll()
   }
+  if (!isStart || outcome.code !== exits.ok || args.dryRun) return outcome
+  const startsCluster: Command['startsCluster'] = next =>
+    starts + 1 < MAX_START_PLANS &&
+    findEnginesToStart(next.playbook.topology, next.hosts.observation.facts).length > 0
+  const heading = args.stage && {
+    introduce: () => 'Next plan of this stage, now that what was stopped runs:\n',
+  }
+  return planAndRun(
+    { ...request, ...heading, command: { ...request.command, startsCluster } },
+    args,
+    io,
+    starts + 1,
+  )
 }
 
-function excludeSilentHosts(
-  { by, skipsUnneededHosts }: PlanRequest,
-  { playbook, hosts }: Planned,
-): Observation {
-  if (skipsUnneededHosts) return excludeUnneededUnreachable(hosts.observation)
-  const observation = excludeUnreachableHostsThatMayFail(hosts.observation)
-  return by?.verb === 'restore' && by.from === undefined
-    ? excludeHostsThatRestoreCanSpare(observation, playbook.topology)
-    : observation
+async function showAndRun(planned: PlannedRun): Promise<Outcome> {
+  const { request, args } = planned
+  const steps = countPendingSteps(planned.report)
+  await printAndSavePlan(planned)
+  await requireValidPlan(planned)
+  if (args.dryRun) return { code: exits.ok, steps }
+  await requireReadyToRun(planned)
+  await request.requireApproval(planned.report, planned.saved)
+  await args.stage?.requireConsent(planned.report)
+  await request.afterApproval?.(planned)
+  return { code: reportSkippedHosts(planned, await runPlan(planned)), steps }
 }
 
-/** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
-async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<Planned> {
-  const { optionalHosts, pins, excludedHostsHelp } = request
-  const purpose = getPurpose(request)
-  const alsoNeeded = args.dryRun ? undefined : request.alsoNeeded
-  const options = { purpose, pins, excludedHostsHelp, alsoNeeded }
-  const read = async (playbook: ValidPlaybook): Promise<Planned> => {
-    const hosts = await readHosts(playbook, request.products, args.dryRun ? 'look' : 'change', io, options)
-    return { playbook: hosts.plannedFrom, hosts }
-  }
-  const { playbook, hosts } = await planTowardBaseline(request, read, io)
-  try {
-    const observation = excludeSilentHosts(request, { playbook, hosts })
-    const replacedRun = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
-    if (replacedRun)
-      await requireNoRunningCommands(replacedRun, hosts.sessions, args.stage && { announceWait: io.err })
-    if (optionalHosts)
-      requireReachable(
-        observation,
-        [...optionalHosts(observation.plan), ...listSkippedUnreachable(observation)],
-        playbook,
-      )
-    else requireReachable(observation, observation.plan.without?.hosts, undefined, GONE_HOST_HELP)
-    const mayInstallCluster = purpose === 'apply' || purpose === 'converge'
-    const withWarnings = mayInstallCluster ? warnOfUnseenCluster(observation, playbook) : observation
-    const complete =
-      purpose === 'apply'
-        ? await checkRepeatedSteps(withWarnings, playbook, hosts.sessions, args, io)
-        : withWarnings
-    return { playbook, hosts: { ...hosts, observation: complete } }
-  } catch (error) {
-    await hosts.sessions.closeAll()
-    throw error
-  }
+/** Throws if a required host is unreachable, or is still running a command of an interrupted run. */
+async function requireHostsReady(planned: CommandPlan, args: RunArgs, io: Io): Promise<void> {
+  const { playbook, command, hosts, optionalHosts } = planned
+  const replacedRun = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
+  if (replacedRun)
+    await requireNoRunningCommands(replacedRun, hosts.sessions, args.stage && { announceWait: io.err })
+  if (command.optionalHosts) requireReachable(hosts.observation, optionalHosts, playbook)
+  else requireReachable(hosts.observation, optionalHosts, undefined, GONE_HOST_HELP)
 }
 
 async function buildPlanAndReport(
   request: PlanRequest,
-  hosts: HostsRead,
+  read: HostsRead,
   args: RunArgs,
   io: Io,
 ): Promise<PlannedRun> {
   const { runsDir, dryRun, yes } = args
-  const { observation, runtime, sessions, hostKeys } = hosts
+  const observation =
+    request.command.purpose === 'apply'
+      ? await checkRepeatedSteps(read.observation, request.playbook, read.sessions, args, io)
+      : read.observation
+  const hosts = { ...read, observation }
+  const { runtime, sessions, hostKeys } = hosts
   const showFiles = await readCurrentFiles(observation, runtime, sessions)
   const now = new Date(io.clock.now()).toISOString()
   const durations = readRecentDurations(resolve(io.cwd, runsDir))
@@ -169,9 +165,9 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
 }
 
 function reportSkippedHosts({ request, hosts, args, io }: PlannedRun, exitCode: number): number {
-  const skippedHosts = request.skipsUnneededHosts ? [] : listSkippedUnreachable(hosts.observation)
+  const skippedHosts = request.command.skipsUnneededHosts ? [] : listSkippedUnreachable(hosts.observation)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
-  const isApply = request.by === undefined
+  const isApply = request.command.by === undefined
   const onlyFlag = quote(formatOnlyFlagValueForHosts(skippedHosts, request.playbook.topology))
   const onlyHint = isApply ? `, or for them alone with --only ${onlyFlag}` : ''
   io.err(
@@ -181,7 +177,7 @@ function reportSkippedHosts({ request, hosts, args, io }: PlannedRun, exitCode: 
   const { left = [] } = hosts.observation.plan.without ?? {}
   const isOfSkippedHost = ({ step }: (typeof left)[number]) =>
     skippedHosts.includes(/@([^:]+)/.exec(step)?.[1] ?? '')
-  return request.by?.verb === 'restore' && (args.stage || left.every(isOfSkippedHost))
+  return request.command.by?.verb === 'restore' && (args.stage || left.every(isOfSkippedHost))
     ? exits.ok
     : exits.failed
 }

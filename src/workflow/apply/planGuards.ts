@@ -26,8 +26,7 @@ import {
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { requireNoErrorFindings, guardPlan } from '../observe/readHosts.ts'
 
-import { choosePlanStream, type PlannedRun, getPurpose } from './planRequest.ts'
-import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers.ts'
+import { choosePlanStream, type PlannedRun } from './planRequest.ts'
 import type { Observation } from '../observe/observation.ts'
 import { collectFindings } from '../../compile/compile.ts'
 import { factKey } from '../../plan/fact.ts'
@@ -37,15 +36,10 @@ import { checkStoreOutlastsJob } from './storeInCheckout.ts'
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
   const { request, saved, args, io } = planned
   await requirePlanWithoutErrors(planned)
-  const isPartOfRepair = args.stage !== undefined
-  if (isPartOfRepair) {
-    const { plan, facts } = planned.hosts.observation
-    requireNoErrorFindings({ findings: checkHealthyMembersStay(plan, facts, request.playbook.topology) })
-  }
   request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
   requireSecretsCanBeMasked(planned)
   // A repair goes on, since its backup only has to outlast the repair.
-  if (!isPartOfRepair && makesBackup(planned))
+  if (!args.stage && makesBackup(planned))
     requireNoErrorFindings({ findings: checkStoreOutlastsJob(request.playbook, io) })
   await requireReadableBackups(planned)
 }
@@ -68,7 +62,7 @@ export async function requireGuardsStillAgree(
   { request, hosts, io }: PlannedRun,
   read: Pick<Observation, 'plan' | 'facts' | 'unanswered'>,
 ): Promise<void> {
-  const { playbook, products } = request
+  const { playbook, command } = request
   const { plan, refs, unreachable, findingFacts = [], knownLoss } = hosts.observation
   // The answers that only the guards have asked for are kept, so that a healthy cluster needs no further round trip.
   const rereadKeys = new Set(refs.map(factKey))
@@ -79,10 +73,10 @@ export async function requireGuardsStillAgree(
     facts,
     refs,
     unreachable,
-    findings: collectFindings(playbook.topology, products, facts),
+    findings: collectFindings(playbook.topology, command.products, facts),
   }
   const without = plan.without?.hosts ?? []
-  requireNoErrorFindings(await guardPlan(current, { ...playbook, without }, getPurpose(request), hosts, io))
+  requireNoErrorFindings(await guardPlan(current, { ...playbook, without }, command.purpose, hosts, io))
 }
 
 /** Throws if a valid plan cannot run here and now. */
@@ -187,7 +181,7 @@ function listRunsToTakeOver({ request, hosts, args: { continues = [] } }: Planne
 }
 
 function getFreezeExemption({ request, args }: PlannedRun) {
-  return createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
+  return createFreezeExemption({ ...args, backup: request.command.by?.verb === 'backup' })
 }
 
 async function requireBackupThatPlanReliesOn({ request, hosts, io }: PlannedRun): Promise<void> {

@@ -1,19 +1,17 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
-import type { Product } from '../../compile/product.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { StoredFinding } from '../../plan/finding.ts'
+import type { Command } from './planFor.ts'
+import type { AnswerMemory } from '../../run/answerMemory.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
-import type { Topology } from '../../playbook/topology.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { DisplayFlags } from '../runs/display.ts'
-import type { ConsultRemedies } from '../runs/outdated.ts'
-import type { PlanCommand } from '../runs/runFolder.ts'
 import type { BackupChoice, ValidPlaybook } from '../observe/load.ts'
-import type { HostsRead, Purpose } from '../observe/readHosts.ts'
+import type { HostsRead } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
 import type { Recording } from '../runs/updateRecord.ts'
-import type { Continuation, Plan } from '../../plan/step.ts'
+import type { Continuation } from '../../plan/step.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags, BackupChoice {
@@ -42,6 +40,8 @@ export interface RunArgs extends DisplayFlags, BackupChoice {
   readonly onPlan?: (report: PlanReport) => void
   /** Called with the risks that show only after the run. */
   readonly onRisks?: (risks: readonly StoredFinding[]) => void
+  /** The answers that a repair has just got, which the plan does not ask for again. */
+  readonly memory?: AnswerMemory
   /** An earlier plan of the same command, whose findings are not printed again. */
   readonly shownBefore?: PlanReport | undefined
   /** Set if the plan is a stage of `runbook repair`. It must then leave healthy members alone, and only its summary is shown. */
@@ -55,23 +55,9 @@ export interface RunArgs extends DisplayFlags, BackupChoice {
 }
 
 export interface PlanRequest {
-  readonly consultRemedies?: ConsultRemedies
   readonly playbook: ValidPlaybook
-  readonly products: readonly Product[]
-  /** The command that requested the plan, stored so that a resume can plan again. Undefined means `runbook apply`. */
-  readonly by?: PlanCommand
-  /** Default: the verb of `by`. */
-  readonly purpose?: Purpose
+  readonly command: Command
   readonly pins?: PinnedHostKeys
-  /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
-  readonly optionalHosts?: (plan: Plan) => readonly string[]
-  /** If true, unreachable hosts are skipped, provided that no step needs them. */
-  readonly skipsUnneededHosts?: true
-  readonly excludedHostsHelp?: Observation['excludedHostsHelp']
-  /** Data with the secret references of steps that appear only once the hosts have answered. They are read in advance too. */
-  readonly alsoNeeded?: unknown
-  /** Lists the data of a restore's backup set that a topology has a place for. */
-  readonly listRestorable?: (topology: Topology) => readonly string[]
   /** The machines that the run gives up. `status` then watches for their return, and `repair` stops them. */
   readonly formerMachines?: Recording['formerMachines']
   /** Returns text to print before the plan. */
@@ -79,11 +65,6 @@ export interface PlanRequest {
   readonly brief?: boolean
   /** Treat an interrupted run as failed, so that `--on-failure rollback` applies to it too. */
   readonly rollsBackIfInterrupted?: true
-  /**
-   * Called before the plan is shown. If it returns true, the plan is neither shown nor run, so that the caller can run
-   * another plan first. `topology` is the one toward which the plan was made, which may be the baseline's.
-   */
-  readonly defer?: (observation: Observation, topology: Topology) => boolean
   readonly out?: string
   /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
   readonly compareWithSavedPlan?: (current: SavedPlan, show: (text: string) => void) => void
@@ -102,8 +83,6 @@ export interface PlannedRun {
   readonly report: PlanReport
   readonly io: Io
 }
-
-export const getPurpose = ({ purpose, by }: PlanRequest): Purpose => purpose ?? by?.verb ?? 'apply'
 
 /** Returns stderr if stdout is reserved for JSON, and stdout otherwise. */
 export function choosePlanStream({ output }: RunArgs, io: Io): (text: string) => void {

@@ -23,16 +23,18 @@ import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
 import { isImageLossRecordedOnSomeHost, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
+import { createRemedyConsultant } from '../status/consult.ts'
 import { readVerdictAfterRun } from '../status/verdictAfterRun.ts'
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
-import { getPurpose, type PlannedRun } from './planRequest.ts'
+import type { PlannedRun } from './planRequest.ts'
 import { requireGuardsStillAgree } from './planGuards.ts'
 
 /** Runs an approved plan, and rolls back after a failure if requested. Returns the exit code. */
 export async function runPlan(planned: PlannedRun): Promise<number> {
   const { request, hosts, report, args, io } = planned
-  const { playbook, products } = request
+  const { playbook } = request
+  const { products } = request.command
   await releaseHostsLeftBehind(planned)
   const run = createRun(planned)
   const code = await lockAndRun(playbook, report, { ...args, products }, buildJob(planned, run))
@@ -44,7 +46,8 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
 }
 
 function createRun({ request, hosts, report: { plan }, saved, args, io }: PlannedRun): StartedRun {
-  const { playbook, products, by: command } = request
+  const { playbook } = request
+  const { products, by: command } = request.command
   const { observation, runtime, hostKeys } = hosts
   const facts = command === undefined ? withoutSecretFacts(products, observation.facts) : undefined
   const { mergedCommit: commit } = args
@@ -91,6 +94,7 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
   const { observation, runtime, sessions } = hosts
   const { facts, refs, before } = observation
   const { at, plan, origin } = run
+  const mayLeaveClusterDamaged = origin.by === undefined || origin.by.verb === 'recover'
   return {
     plan,
     at,
@@ -107,12 +111,12 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       done: suggestCommandInSummary(origin, plan),
       resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
-      remedy: createFailedRunAdviser(run, request.consultRemedies),
+      remedy: createFailedRunAdviser(run, mayLeaveClusterDamaged ? createRemedyConsultant(io) : undefined),
     },
     // A rollback that follows has the last word.
     ...(!request.rollsBackIfInterrupted && { readVerdict: () => readVerdictAfterRun(run, io) }),
     recording: {
-      ...planRecording(request.playbook, getPurpose(request), observation, at.id, io),
+      ...planRecording(request.playbook, request.command.purpose, observation, at.id, io),
       ...(request.formerMachines && { formerMachines: request.formerMachines }),
     },
     hasUnansweredQueries: Boolean(observation.unanswered?.length),

@@ -12,34 +12,29 @@ import {
 import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
-import { getPurpose, type PlanRequest } from './planRequest.ts'
-import type { Io } from '../../adapters/terminal/io.ts'
+import type { Look } from '../observe/look.ts'
+import type { Command } from './planFor.ts'
 
 const TOWARD_BASELINE: readonly Purpose[] = ['converge', 'recover', 'restore', 'backup', 'collect']
 
 const isRefused = ({ hosts }: Planned): boolean =>
   hosts.observation.findings.some(({ severity }) => severity === 'error')
 
-const rejoinsNoHost = ({ by }: PlanRequest, { hosts }: Planned): boolean =>
+const rejoinsNoHost = ({ by }: Command, { hosts }: Planned): boolean =>
   by?.verb === 'recover' &&
   by.recipe === 'site-rejoin' &&
   hosts.observation.findings.some(finding => means(finding, 'mayBeStale'))
 
-/** Reads the hosts and makes a request's plan: toward the baseline, unless its purpose is to change the cluster. */
-export async function planTowardBaseline(
-  request: PlanRequest,
-  read: (playbook: ValidPlaybook) => Promise<Planned>,
-  io: Io,
-): Promise<Planned> {
-  const { by } = request
-  const purpose = getPurpose(request)
+/** Reads the hosts and makes a command's plan: toward the baseline, unless its purpose is to change the cluster. */
+export async function planTowardBaseline(command: Command, look: Look): Promise<Planned> {
+  const { by, purpose } = command
+  const read = (version: ValidPlaybook) => look.read(version, command)
+  const { io } = look
   const asWritten = await read(
-    purpose === 'converge' ? withStacksToRedeployAsIs(request.playbook) : request.playbook,
+    purpose === 'converge' ? withStacksToRedeployAsIs(look.playbook) : look.playbook,
   )
   const movesVolume = by?.verb === 'restore' && by.only?.to !== undefined
-  // A repair's plan that only starts the cluster has a purpose of its own.
-  const isTowardBaseline = TOWARD_BASELINE.includes(purpose) || by?.verb === 'converge'
-  if (!isTowardBaseline || movesVolume) return asWritten
+  if (!TOWARD_BASELINE.includes(purpose) || movesVolume) return asWritten
   const { playbook, hosts } = asWritten
   // A backup asks only the hosts with data. If an edit has replaced those, the record is on others.
   const mayHaveMissedRecord =
@@ -58,12 +53,12 @@ export async function planTowardBaseline(
     const findings = baseline.findings?.filter(finding => !playbook.findings?.includes(finding)) ?? []
     return withFindings({ playbook: baseline, hosts }, findings)
   }
-  const neededEdit = warnIfRestoreNeedsEdit(request, baseline)
+  const neededEdit = warnIfRestoreNeedsEdit(command, look.playbook, baseline)
   if (neededEdit) return withFindings(asWritten, [neededEdit])
   const planned = withLockAgainstConcurrentApply(await read(baseline), asWritten)
   // A backup that is older than the baseline may need other hosts or ids, which only the playbook can name.
   // And `apply` is refused until a removed host that the edit lists again has rejoined.
-  const mayNeedEdit = purpose === 'restore' || rejoinsNoHost(request, planned)
+  const mayNeedEdit = purpose === 'restore' || rejoinsNoHost(command, planned)
   const fitsOnlyPlaybook = mayNeedEdit && isRefused(planned) && !isRefused(asWritten)
   await (fitsOnlyPlaybook ? planned : asWritten).hosts.sessions.closeAll()
   return fitsOnlyPlaybook ? asWritten : planned
@@ -76,7 +71,8 @@ function withFindings({ playbook, hosts }: Planned, findings: readonly Finding[]
 
 /** Returns a warning if the backup set has data for a part that the playbook declares, and that was never applied to these hosts. */
 function warnIfRestoreNeedsEdit(
-  { playbook, listRestorable }: PlanRequest,
+  { listRestorable }: Command,
+  playbook: ValidPlaybook,
   { topology, baseline }: ValidPlaybook,
 ): Finding | undefined {
   const added = listRestorable?.(playbook.topology).filter(data => !listRestorable(topology).includes(data))

@@ -3,6 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
+import type { AnswerMemory } from '../../run/answerMemory.ts'
 import { describeProof, type Proof } from '../../run/drillEvent.ts'
 import { StoreError } from '../../run/store.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -60,6 +61,7 @@ export async function rememberTakeover(
   backupName: string,
   at: string,
   io: Io,
+  memory: AnswerMemory | undefined,
 ): Promise<void> {
   const failure = await readBackupsQuietly(playbook, io, async backups => {
     const { set } = await readBackupSummary(backups.store, backupName)
@@ -70,7 +72,7 @@ export async function rememberTakeover(
     })
     if (!takeover) return undefined
     // A cluster that still runs is not replaced: the playbook may be a copy of its own.
-    const { serving } = await observeMachinesOfBackup(playbook, set, io)
+    const { serving } = await observeMachinesOfBackup(playbook, set, io, memory)
     if (serving.some(({ roles }) => !isOfSwarm(set) || roles.includes('manager'))) return undefined
     await addTakeovers(backups.store, [], [takeover])
     return tryToSaveSets({ ...backups, playbook }, io)

@@ -39,8 +39,11 @@ export async function switchClients(
   const { code } = await planAndRun(
     {
       playbook: dtrPlaybook,
-      products: destination.products(way),
-      by: { verb: 'migrate', way, to, options: pickMigrationOptions(args) },
+      command: {
+        by: { verb: 'migrate', way, to, options: pickMigrationOptions(args) },
+        purpose: 'migrate',
+        products: destination.products(way),
+      },
       introduce: (_, observation) => warnOfUnreadServiceImages(observation),
       rollsBackIfInterrupted: true,
       requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),

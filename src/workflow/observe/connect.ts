@@ -40,6 +40,7 @@ export interface RuntimeOptions {
   /** 'look' makes all sessions read-only. */
   readonly may: 'look' | 'change'
   readonly io: Io
+  readonly memory?: Runtime['memory']
   /** A further guard for read-only commands. */
   readonly probeGuard?: string
 }
@@ -78,7 +79,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
     ask: (question, answer, cancel) => promptOperator(question, answer, io, cancel),
     clock: io.clock,
     ...(io.simulation === undefined && redirect === undefined && { maxPollPauseMs: MAX_POLL_PAUSE_MS }),
-    silences: io.silences,
+    memory: options.memory,
     redact: createRedact(),
     reportBadFile,
     isTransientError,

@@ -23,6 +23,7 @@ import { keepalivedPaths } from '../../products/balancer/keepalivedConfig.ts'
 import { balancerPrograms } from '../../products/balancer/programs.ts'
 import { listCustomServices, hasCommand } from '../../products/customServices/declared.ts'
 import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
+import type { AnswerMemory } from '../../run/answerMemory.ts'
 import { deriveLeaseStateFromStatus, type Holder } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { type Connection, disconnectAfter } from './hostSessions.ts'
@@ -71,7 +72,7 @@ export async function observeFormerMachines(
       label: labelMachine(topology, machine),
       isWorking:
         isUpInSwarm(topology, facts, machine) ??
-        (await lookAtFormerMachine(playbook, machine, io)).units.some(({ active }) => active),
+        (await lookAtFormerMachine(playbook, machine, io, runtime.memory)).units.some(({ active }) => active),
     }))
   // `apply --prune` can take a node out, as long as the swarm knows it.
   const isLeftToPrune = (machine: Machine): boolean =>
@@ -81,7 +82,7 @@ export async function observeFormerMachines(
   const watched = (record?.former ?? [])
     .filter(machine => isWatched(machine, io.clock.now()) && !isLeftToPrune(machine))
     .map(async machine => {
-      const { units, refusal } = await lookAtFormerMachine(playbook, machine, io)
+      const { units, refusal } = await lookAtFormerMachine(playbook, machine, io, runtime.memory)
       return {
         machine,
         label: labelMachine(topology, machine),
@@ -106,6 +107,7 @@ export async function findMachinesStillServing(
   playbook: ValidPlaybook,
   observation: Observation,
   io: Io,
+  memory: AnswerMemory | undefined,
 ): Promise<readonly Machine[]> {
   const { topology } = playbook
   const services = listCustomServices(topology).filter(service => hasCommand(service, 'members.list'))
@@ -121,7 +123,7 @@ export async function findMachinesStillServing(
   )
   const looks = left.map(async machine => {
     const own = services.filter(service => machine.roles.includes(nameServiceRole(service)))
-    const { units = [] } = own.length > 0 ? await lookAtFormerMachine(playbook, machine, io) : {}
+    const { units = [] } = own.length > 0 ? await lookAtFormerMachine(playbook, machine, io, memory) : {}
     const running = own.filter(service =>
       service.units.every(name => units.some(unit => unit.name === name && unit.active)),
     )
@@ -130,7 +132,12 @@ export async function findMachinesStillServing(
   return (await Promise.all(looks)).flat()
 }
 
-function lookAtFormerMachine(playbook: ValidPlaybook, machine: Machine, io: Io) {
+function lookAtFormerMachine(
+  playbook: ValidPlaybook,
+  machine: Machine,
+  io: Io,
+  memory: AnswerMemory | undefined,
+) {
   const look = async () => {
     const connection = await connectToFormerMachine(playbook, machine, 'look', io)
     return connection
@@ -138,14 +145,19 @@ function lookAtFormerMachine(playbook: ValidPlaybook, machine: Machine, io: Io) 
       : { units: [], refusal: undefined, isSilent: false }
   }
   const { address, port, login } = machine
-  return io.silences?.askOnce(JSON.stringify([address, port, login?.user, login?.jump]), look) ?? look()
+  return memory?.askOnce(JSON.stringify([address, port, login?.user, login?.jump]), look) ?? look()
 }
 
 /** Sorts the machines of a backup set whose addresses the playbook no longer has. */
-export async function observeMachinesOfBackup(playbook: ValidPlaybook, { machines = [] }: BackupSet, io: Io) {
+export async function observeMachinesOfBackup(
+  playbook: ValidPlaybook,
+  { machines = [] }: BackupSet,
+  io: Io,
+  memory?: AnswerMemory,
+) {
   const hosts = Object.values(playbook.topology.hosts)
   const left = machines.filter(machine => !hosts.some(host => hasSameAddress(host, machine)))
-  const looks = await Promise.all(left.map(machine => lookAtFormerMachine(playbook, machine, io)))
+  const looks = await Promise.all(left.map(machine => lookAtFormerMachine(playbook, machine, io, memory)))
   const serving = left.filter((_, i) => looks[i]?.units.some(({ active }) => active))
   const refusing = left.filter((_, i) => looks[i]?.refusal)
   const gone = left.filter(machine => !serving.includes(machine) && !refusing.includes(machine))

@@ -15,12 +15,11 @@ import { factKey, type Facts } from '../../plan/fact.ts'
 import type { Digest, FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { LeaseSnapshot } from '../../run/lease.ts'
-import type { Observed } from '../../run/observe.ts'
+import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { KnownImageLoss } from './knownLoss.ts'
 import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
 import { askAfterFirstRound, repeatFailedQueries } from './askTwice.ts'
-import { readFactsUnlessSilent } from './recallSilences.ts'
 
 /** A plan together with the facts that it was compiled from. */
 export interface Observation {
@@ -57,7 +56,7 @@ interface ObserveOptions {
   /** Further queries for the first round. The plan does not see their answers. */
   readonly prefetch?: readonly FactRef[] | undefined
   /** A look at the same hosts, whose queries are not sent again. */
-  readonly earlier?: Pick<Observation, 'facts' | 'refs' | 'unreachable' | 'unanswered'>
+  readonly earlier?: Observation | undefined
 }
 
 /** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
@@ -70,13 +69,13 @@ export async function observeHosts(
   { without = [], prefetch = [], earlier }: ObserveOptions = {},
 ): Promise<Observation> {
   let facts: Facts = new Map()
-  let firstRound: Observed | undefined
+  let firstRound = earlier?.firstRound
   const asked = new Map<string, FactRef>()
   const answered = new Set(earlier?.refs.map(factKey))
   const unreachable = new Map<HostName, Unreachable>(earlier?.unreachable)
   const failed = [...(earlier?.unanswered ?? [])]
   const leases = new Map<HostName, LeaseStatus>()
-  const before: LeaseSnapshot = { atMs: runtime.clock.now(), leases }
+  const before: LeaseSnapshot = earlier?.before ?? { atMs: runtime.clock.now(), leases }
   const mayAsk = ({ host }: FactRef): boolean => !unreachable.has(host) && !without.includes(host)
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const draft = compileSteps(topology, products, facts)
@@ -102,7 +101,7 @@ export async function observeHosts(
     for (const ref of unread) asked.set(factKey(ref), ref)
     const sentAlong =
       round === 0 ? [...prefetch, ...listExpectedFindingQueries(topology, products, unread)] : []
-    const first = await readFactsUnlessSilent(
+    const first = await readFactsFromHosts(
       [...unread, ...sentAlong].filter(ref => mayAsk(ref) && !answered.has(factKey(ref))),
       runtime,
       sessions,

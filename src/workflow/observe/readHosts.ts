@@ -76,7 +76,8 @@ const WORK_OF_PURPOSE: { readonly [purpose in Purpose]?: readonly BlockedCommand
   migrate: ['migrate'],
 }
 
-interface ReadOptions {
+export interface ReadOptions {
+  readonly memory?: Runtime['memory']
   /** Default: 'apply'. */
   readonly purpose?: Purpose
   readonly pins?: PinnedHostKeys | undefined
@@ -100,7 +101,7 @@ export async function readHosts(
   io: Io,
   options: ReadOptions = {},
 ): Promise<HostsRead> {
-  const { purpose = 'apply', pins, alsoNeeded, prefetch = [], excludedHostsHelp, isUrgent } = options
+  const { purpose = 'apply', pins, alsoNeeded, prefetch = [], excludedHostsHelp, isUrgent, memory } = options
   const { topology, folder, spareManagers = [] } = playbook
   const hosts = { ...topology.hosts, ...topology.leaving }
   const offlineObservation = excludeHosts(
@@ -122,7 +123,7 @@ export async function readHosts(
     ...(isHurried && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
   }
   const probeGuard = isUrgent ? buildSilentServerGuard(topology) : ''
-  const runtimeOptions = { hosts, ssh, folder, products, secret, may: access, io, probeGuard }
+  const runtimeOptions = { hosts, ssh, folder, products, secret, may: access, io, probeGuard, memory }
   const manager = await findManagerWithLeader(spareManagers, runtimeOptions)
   const without = [...new Set([...playbook.without, ...spareManagers])]
     .filter(host => host !== manager)
@@ -146,7 +147,9 @@ export async function readHosts(
     const withLeaving = { ...playbook, topology: withLeavingMachines(topology, leaving) }
     return readHosts(withLeaving, products, access, io, options)
   }
-  const stillServing = topology.stillServing ? [] : await findMachinesStillServing(playbook, first, io)
+  const stillServing = topology.stillServing
+    ? []
+    : await findMachinesStillServing(playbook, first, io, memory)
   const planned =
     stillServing.length > 0 ? { ...playbook, topology: { ...topology, stillServing } } : playbook
   const observation = planned === playbook ? first : await observe(planned.topology)

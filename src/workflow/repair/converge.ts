@@ -2,10 +2,10 @@ import { resolve } from 'node:path'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { productsForConverge } from '../../procedures/catalog/forConverge.ts'
 import { requireNoBackupInRepository } from '../apply/fetchBackups.ts'
 import type { PlanRequest, RunArgs } from '../apply/planRequest.ts'
-import { startClusterThenRun } from '../apply/startClusterThenRun.ts'
+import { convergeCommand } from '../apply/commands.ts'
+import { planAndRun } from '../apply/planAndRun.ts'
 import { type ApprovalArgs, requireApprovals } from '../approvals/approvals.ts'
 import { loadValidPlaybook } from '../observe/load.ts'
 import { loadSavedPlan } from '../plans/planFile.ts'
@@ -17,7 +17,6 @@ interface ConvergeArgs extends RunArgs, ApprovalArgs {
   readonly out?: string
 }
 
-/** Starts what is stopped and sets up what is missing: the steps of `apply` that change no healthy member. */
 export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
   const { file } = args
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
@@ -27,10 +26,7 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
   let expected = saved
   const request: PlanRequest = {
     playbook,
-    products: productsForConverge,
-    by: { verb: 'converge' },
-    optionalHosts: () => [...(playbook.topology.absent?.nodes ?? []), ...playbook.without],
-    excludedHostsHelp: 'repeat this command when they are back',
+    command: convergeCommand,
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     ...(args.out !== undefined && { out: args.out }),
     afterApproval: requireNoBackupInRepository,
@@ -43,5 +39,5 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  return startClusterThenRun(request, args, io)
+  return (await planAndRun(request, args, io)).code
 }

@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { monotonicMs } from '../../run/runtime.ts'
-import { createSilences } from '../../run/silences.ts'
+import { AnswerMemory } from '../../run/answerMemory.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import {
   renderBriefStages,
@@ -61,20 +61,13 @@ interface RepairProgress {
 }
 
 /** Diagnoses the cluster, runs the most urgent stage, and looks again, until none is left. */
-export async function repairCluster(
-  typed: RepairArgs,
-  commands: StageCommands,
-  givenIo: Io,
-): Promise<number> {
+export async function repairCluster(typed: RepairArgs, commands: StageCommands, io: Io): Promise<number> {
   const backupNames = [...new Set(typed.restore?.split(',').filter(Boolean))]
-  let args = backupNames.length === 1 ? { ...typed, namedBackup: backupNames[0] } : typed
-  const io: Io = {
-    ...givenIo,
-    silences: createSilences(() => monotonicMs(givenIo.clock)),
-  }
+  const memory = new AnswerMemory(() => monotonicMs(io.clock))
+  let args = { ...typed, memory, ...(backupNames.length === 1 && { namedBackup: backupNames[0] }) }
   requireConfirmableAndRunnable(args, io)
   let written = await loadValidPlaybook(args, io)
-  let status = await readStatusAfterActiveRun(written, args, commands, io)
+  let status = await readStatusAfterActiveRun(written, args, io)
   const namedHosts = parseGiveUpFlag(args.giveUp, written, status)
   const consent: Consent = {
     isUnattended: args.yes,
@@ -98,7 +91,7 @@ export async function repairCluster(
       mustListRepository = false
       args = { ...args, backupFolder: await listAllStores(written, status, args, io) }
       written = await loadValidPlaybook(args, io)
-      status = await readStatusAfterActiveRun(written, args, commands, io)
+      status = await readStatusAfterActiveRun(written, args, io)
       continue
     }
     if (stage === undefined) {
@@ -122,7 +115,7 @@ export async function repairCluster(
     if (code === exits.ok && stage.repair.verb === 'backup fetch') mustListRepository = false
     if (code !== exits.ok)
       progress.exitCodeByFailedStage.set(identifyFailedStage(stage, status.assessment), code)
-    status = await pollStatusUntil(isSettled, SETTLE_MS, written, commands, io)
+    status = await pollStatusUntil(isSettled, SETTLE_MS, written, memory, io)
     // A resumed run gives up the hosts that were agreed to when it began.
     const dropped = stage.repair.verb === 'windUp' ? listHostsGivenUpEarlier(status) : []
     consent.givenUp.push(
@@ -224,49 +217,54 @@ function requireConfirmableAndRunnable(args: RepairArgs, io: Io): void {
 
 function readStatusAfterActiveRun(
   written: ValidPlaybook,
-  args: RepairArgs,
-  commands: StageCommands,
+  args: RepairArgs & { readonly memory: AnswerMemory },
   io: Io,
 ): Promise<RepairSituation> {
   const timeoutMs = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout') * 1000
-  return pollStatusUntil(({ run }) => run?.state !== 'running', timeoutMs, written, commands, io)
+  return pollStatusUntil(({ run }) => run?.state !== 'running', timeoutMs, written, args.memory, io)
 }
 
 async function pollStatusUntil(
   isReady: (assessment: ClusterAssessment) => boolean,
   timeoutMs: number,
   written: ValidPlaybook,
-  { tryNewPlan }: StageCommands,
+  memory: AnswerMemory,
   io: Io,
 ): Promise<RepairSituation> {
   const deadlineMs = io.clock.now() + timeoutMs
   for (;;) {
-    const status = await inspectCluster(written, io, async context => {
-      const [assessment] = await Promise.all([
-        assessCluster(context, { tryNewPlan: tryNewPlan(io) }),
-        askMachinesOfBackupAhead(context),
-      ])
-      return {
-        assessment,
-        report: await reportAssessment(context, assessment),
-        playbook: context.playbook,
-        diagnosis: context.diagnosis,
-        copies: getRecordOfLastApplyByHost(context.playbook, context.observation),
-        sources: context.losses.flatMap(({ source }) => source ?? []),
-      }
-    })
+    memory.beginLook()
+    const status = await inspectCluster(
+      written,
+      io,
+      async context => {
+        const [assessment] = await Promise.all([
+          assessCluster(context, {}),
+          askMachinesOfBackupAhead(context),
+        ])
+        return {
+          assessment,
+          report: await reportAssessment(context, assessment),
+          playbook: context.playbook,
+          diagnosis: context.diagnosis,
+          copies: getRecordOfLastApplyByHost(context.playbook, context.observation),
+          sources: context.losses.flatMap(({ source }) => source ?? []),
+        }
+      },
+      memory,
+    )
     if (isReady(status.assessment) || io.clock.now() >= deadlineMs) return status
     await io.clock.sleep(POLL_INTERVAL_MS)
-    io.silences?.forget()
+    memory.forgetSilences()
   }
 }
 
 /** A whole restore asks the machines of its set. Asked now, the dead ones take their time while the stages are forecast. */
-async function askMachinesOfBackupAhead({ playbook, losses, io }: StatusContext): Promise<void> {
+async function askMachinesOfBackupAhead({ playbook, losses, connection, io }: StatusContext): Promise<void> {
   const { data, source } = findLossToRepairFirst(losses) ?? {}
   const needsWholeRestore = data?.is === 'lost' && data.part !== 'volume' && data.part !== 'service'
   if (needsWholeRestore && source?.set && isBackupOf(playbook.topology, source.set, 'name'))
-    await observeMachinesOfBackup(playbook, source.set, io)
+    await observeMachinesOfBackup(playbook, source.set, io, connection.runtime.memory)
 }
 
 /**

@@ -7,7 +7,6 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import { findRecipeByName, lacksManager, recipes } from '../../procedures/recover/recipes.ts'
-import { withNamedSurvivor } from '../../procedures/recover/survivor.ts'
 import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../apply/planAndRun.ts'
@@ -17,8 +16,7 @@ import { loadSavedPlan } from '../plans/planFile.ts'
 import { requireSamePlan } from '../runs/stale.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { createRemedyConsultant } from '../status/consult.ts'
-import { type RepeatCommand, createReplanner } from '../apply/planAgain.ts'
+import { buildRecoverCommand } from '../apply/commands.ts'
 import { parseWithoutFlag } from '../observe/excludeHosts.ts'
 import { requireNamedSurvivor } from './consent.ts'
 
@@ -64,18 +62,10 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
   const written = await loadValidPlaybook(args, io, false, without)
   const playbook = await requirePlaybookWithManager(recipe, written, io)
-  // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
-  const help = 'when the hosts are back, `runbook repair FILE` rejoins them'
-  const runAgain: RepeatCommand = (flags, _, quiet) =>
-    runRecipe(name, { ...flags, file, survivor, yes: false, ...(without && { without }) }, quiet)
   const request: PlanRequest = {
     playbook,
-    products: withNamedSurvivor(recipe.products(playbook.without), survivor),
-    by: { verb: 'recover', recipe: recipe.name },
+    command: buildRecoverCommand(recipe, playbook.without, survivor),
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
-    consultRemedies: createRemedyConsultant(io, createReplanner(runAgain, io)),
-    optionalHosts: () => playbook.without,
-    excludedHostsHelp: help,
     ...(args.out !== undefined && { out: args.out }),
     compareWithSavedPlan(now) {
       if (saved !== undefined) requireSamePlan(saved, now)

@@ -15,7 +15,6 @@ import { connectToPlaybookHosts, loadOrFetchRun } from '../runs/fetchRun.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { giveUpReplacedMachines, stopReturnedMachines } from './formerMachines.ts'
-import type { TryNewPlan } from '../runs/outdated.ts'
 import { runRecipe } from './runRecipe.ts'
 import { disconnectAfter } from '../observe/hostSessions.ts'
 import type { ClusterAssessment } from '../status/assess.ts'
@@ -57,7 +56,6 @@ export interface StageCommands {
     RepairArgs & { readonly run: string; readonly fromHost?: string; readonly replan: boolean }
   >
   readonly abandon: Command<Pick<RepairArgs, 'runsDir' | 'yes' | 'nesting'> & { readonly run: string }>
-  readonly tryNewPlan: (io: Io) => TryNewPlan
 }
 
 export async function runRepairStage(

@@ -23,7 +23,7 @@ import {
   suggestCommandAfterRun,
 } from './runFolder.ts'
 
-type ConclusionArgs = Pick<RunArgs, 'nesting' | 'backupFolder' | 'onRisks'>
+type ConclusionArgs = Pick<RunArgs, 'nesting' | 'backupFolder' | 'onRisks' | 'memory'>
 
 /** A mark for lost data ends when its volume or service is restored whole. */
 const PARTIAL_RESTORE_KINDS = ['restore.path', 'restore.repository', 'restore.images']
@@ -74,7 +74,7 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
  */
 export async function concludeRun(
   { at, origin, plan }: StartedRun,
-  { nesting = {}, backupFolder, onRisks }: ConclusionArgs,
+  { nesting = {}, backupFolder, onRisks, memory }: ConclusionArgs,
   io: Io,
   planned?: ValidPlaybook,
 ): Promise<void> {
@@ -144,7 +144,7 @@ export async function concludeRun(
   // The takeover waits for the old machines to stay silent. The tags are pulled meanwhile.
   const takeover =
     playbook && start && by?.verb === 'restore' && hasRestoredData
-      ? rememberTakeover(playbook, by.set, start.at, io)
+      ? rememberTakeover(playbook, by.set, start.at, io, memory)
       : Promise.resolve()
   const compareTags = async (): Promise<void> => {
     if (!playbook || !hasRegistry(playbook) || !hasRegistry(planned ?? playbook)) return

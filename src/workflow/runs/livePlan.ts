@@ -1,12 +1,11 @@
-import { listOptionalHosts } from '../../compile/usedHosts.ts'
 import { resolve } from 'node:path'
-import { products } from '../../procedures/catalog/products.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Observation } from '../observe/observation.ts'
-import { readHosts, requireReachable } from '../observe/readHosts.ts'
-import { warnOfUnseenCluster } from '../observe/unseen.ts'
+import { requireReachable } from '../observe/readHosts.ts'
+import { applyCommand, planFor } from '../apply/planFor.ts'
+import { lookAtHosts } from '../observe/look.ts'
 import { readCurrentFiles, type ShowFiles } from '../plans/currentFiles.ts'
 import { readRecentDurations } from './durations.ts'
 import { buildSavedPlan } from '../plans/planFile.ts'
@@ -19,22 +18,16 @@ export async function planAgainstHosts(
   io: Io,
   mergedCommit?: string,
 ): Promise<{ readonly saved: SavedPlan; readonly observation: Observation; readonly showFiles: ShowFiles }> {
-  const {
-    observation: compiled,
-    runtime,
-    sessions,
-    hostKeys,
-  } = await readHosts(playbook, products, 'look', io)
+  const { hosts, optionalHosts } = await planFor(applyCommand, lookAtHosts(playbook, 'look', io))
+  const { runtime, sessions, hostKeys } = hosts
   try {
-    const withWarnings = warnOfUnseenCluster(compiled, playbook)
     const observation = await checkRepeatedSteps(
-      withWarnings,
+      hosts.observation,
       playbook,
       sessions,
       { runsDir, mergedCommit },
       io,
     )
-    const optionalHosts = [...listOptionalHosts(playbook.topology, observation.plan), ...playbook.without]
     requireReachable(observation, optionalHosts, playbook)
     const showFiles = await readCurrentFiles(observation, runtime, sessions)
     const present = showFiles('anybody')

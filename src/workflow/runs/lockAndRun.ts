@@ -52,6 +52,7 @@ export async function lockAndRun(
   { lockTimeout, despiteFreeze, continues, onFailure, products }: LockAndRunOptions,
   job: NewJob,
 ): Promise<number> {
+  job.runtime.memory?.endLook()
   // A plan that replaces an interrupted run must take over that run's locks in order to release them.
   const needsLocks = countPendingSteps({ forecasts }) > 0 || continues !== undefined
   if (!needsLocks) return runWithoutChanges(job)

@@ -22,10 +22,11 @@ import { factKey, type Facts } from '../../plan/fact.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import { isUndo } from '../../plan/reversible.ts'
-import type { FactRef, HostName, Plan } from '../../plan/step.ts'
+import type { FactRef, HostName, Json, Plan } from '../../plan/step.ts'
 import type { JournalContents } from '../../run/journal.ts'
 import { type LeaseEndResult, wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import { createJournalReplicator, type JournalReplica, chooseJournalCopyHosts } from '../../run/replicate.ts'
+import type { Runtime } from '../../run/runtime.ts'
 import { requireReachable } from '../observe/readHosts.ts'
 import { reportSlowHostsDuring } from '../observe/slowHosts.ts'
 import type { JournaledRun } from './job.ts'
@@ -48,7 +49,6 @@ import { canReuseFactsWithoutRereading } from './stableFacts.ts'
 import { createRecordUpdater, type Recording, type UpdateRecord } from './updateRecord.ts'
 import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
 import { askTwice } from '../observe/askTwice.ts'
-import { recallSilencesUnderLock } from '../observe/recallSilences.ts'
 import { isSameMachine } from '../../diagnosis/machines.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
@@ -134,7 +134,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     throw error
   } finally {
     // Any run may end a silence, except the one that only prepares a host to read the restic repository.
-    if (verb !== 'fetch') job.runtime.silences?.forget()
+    if (verb !== 'fetch') job.runtime.memory?.forgetSilences()
     ;[ended] = await Promise.all([releaseHosts(held, code, job), replicated])
     discardUnstartedRun(at, ended.unreleasedHosts, io)
   }
@@ -239,15 +239,13 @@ async function readFactsUnderLock(
 ): Promise<{ readonly facts: Facts; readonly copies: RecordCopies }> {
   const { before } = observed
   const isTooOld = before === undefined || runtime.clock.now() - before.atMs >= REUSE_FACTS_MS
-  const mayHaveRecalledAnswers =
-    runtime.silences && observed.refs.some(({ fact }) => runtime.facts.get(fact)?.silence)
   const canReuse =
     !isTooOld &&
     untouched &&
     !hasUnansweredQueries &&
-    !mayHaveRecalledAnswers &&
+    !runtime.memory &&
     canReuseFactsWithoutRereading(observed.refs, observed.facts, runtime.facts)
-  const reused = canReuse ? observed.facts : recallSilencesUnderLock(refs, plan, runtime)
+  const reused = canReuse ? observed.facts : recallSilences(refs, plan, runtime)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : reused.keys())
   const recordHosts = recording ? [...recording.copies.keys()] : lockedHosts
   const lockedRecordHosts = canReuse ? [] : recordHosts.filter(host => lockedHosts.includes(host))
@@ -269,6 +267,19 @@ async function readFactsUnderLock(
     ([host, copy]) => copy || (recording && recording.copies.get(host) !== 'wiped'),
   )
   return { facts, copies: new Map([...(recording?.copies ?? []), ...currentCopies]) }
+}
+
+/** Under the lock, a silence is recalled only if the step that depends on it asks again. */
+function recallSilences(queries: readonly FactRef[], { steps }: Plan, { facts, memory }: Runtime): Facts {
+  const recalled = new Map<string, Json>()
+  for (const query of memory ? queries : []) {
+    const key = factKey(query)
+    const answer = memory?.recallSilence(key)
+    if (answer === undefined) continue
+    const isRequired = steps.some(({ requires }) => requires.some(check => factKey(check) === key))
+    if (isRequired || facts.get(query.fact)?.silence?.isCheckedByCommand) recalled.set(key, answer)
+  }
+  return recalled
 }
 
 /** Deletes the folder of a run that never started. If hosts may still be locked, keeps the folder for `runbook abandon`. */

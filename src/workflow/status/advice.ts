@@ -120,6 +120,11 @@ export async function adviseOnCluster(
   }
 }
 
+const offerCommands = (commands: readonly AdvisedCommand[]): Pick<Advice, 'next' | 'showsPlan'> => ({
+  next: commands.map(formatCommand),
+  ...(commands[0]?.verb === 'plan' && { showsPlan: true }),
+})
+
 const isApplyOrConverge = (repair: Repair | undefined): boolean =>
   repair?.verb === 'apply' || repair?.verb === 'converge'
 
@@ -142,17 +147,17 @@ function adviseOnEditThatRepairNeeds(
   { groups }: Diagnosis,
 ): Advice {
   if (editState === 'older checkout') return { say: 'update the checkout, and check again', next: [] }
-  const next = [formatCommand({ verb: 'plan', file })]
+  const planCommand = offerCommands([{ verb: 'plan', file }])
   const withOtherSecret = keys.includes('registry.secret') ? listWanted(groups.registry, 'outdated') : []
   if (withOtherSecret.length > 0) {
     const [secret] = listSecretReferences(topology.registry?.secret)
     const say = `${secret} has a different value here than on ${withOtherSecret.join(', ')}. Set the current value, and repair again. If the new value is intended, see what it changes`
-    return { say: `the secret ${say}`, next }
+    return { say: `the secret ${say}`, ...planCommand }
   }
   const isOnNoHostYet = editState === 'waiting'
   const revertOrReview = 'Revert it and check again, or see what it changes'
   const say = `no repair is possible without the edit. ${isOnNoHostYet ? revertOrReview : 'See what it changes'}`
-  return { say, next }
+  return { say, ...planCommand }
 }
 
 function lacksOnlyBackup({ errors }: RepairForecast): boolean {
@@ -203,7 +208,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   if (repair?.verb === 'apply' && isUndecided)
     return {
       say: 'see what differs, and choose between the released values and those of the playbook',
-      next: [formatCommand({ verb: 'plan', file, flags: { without: diagnosis.silent } })],
+      ...offerCommands([{ verb: 'plan', file, flags: { without: diagnosis.silent } }]),
     }
   // The hosts cannot tell a change by hand from an edit of, say, a custom step.
   const mayBeEdit = diagnosis.mayStepsBeEdited === true && !context.isNothingInstalled
@@ -212,7 +217,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   if (repair?.verb === 'apply' && mustReviewFirst(repair.prune))
     return {
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
-      next: [formatCommand({ verb: 'plan', file, flags: { prune: repair.prune } })],
+      ...offerCommands([{ verb: 'plan', file, flags: { prune: repair.prune } }]),
     }
   // Hosts that were named with `--without` have been given up already.
   const hostsAtStake =
@@ -227,7 +232,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   return {
     ...(aside ? { say: `${heading}. ${aside}`, heading } : { say: heading }),
     ...(remedy.canRunMeanwhile && { canRunMeanwhile: true }),
-    next: repair ? listCommandsOfRepair(repair, diagnosis, file, isUndecided).map(formatCommand) : [],
+    ...offerCommands(repair ? listCommandsOfRepair(repair, diagnosis, file, isUndecided) : []),
     ...(repair && { repair }),
     ...(repair && isAutomaticRepair(repair) && { isRepair: true }),
     ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),

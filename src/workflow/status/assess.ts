@@ -3,7 +3,6 @@ import type { RunEvidence } from '../../diagnosis/run.ts'
 import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verdict.ts'
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { getMachineState, type MachineReport, type StatusReport } from '../../views/status.ts'
-import type { TryNewPlan } from '../runs/outdated.ts'
 import { type AdviceContext, adviseOnCluster } from './advice.ts'
 import type { StatusContext } from './observeCluster.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
@@ -15,7 +14,6 @@ export type ClusterAssessment = MachineReport &
   Pick<StatusReport, 'verdict' | 'services' | 'data' | 'advice' | 'run' | 'recipes' | 'refusals'>
 
 export interface AssessOptions {
-  readonly tryNewPlan?: TryNewPlan
   /** The run that asks. It is about to release its hosts, so its locks are no obstacle. */
   readonly ownRun?: string
 }
@@ -58,7 +56,7 @@ export async function assessCluster(
 async function adviseOnRunOrCluster(
   context: AdviceContext,
   machines: MachineReport,
-  { tryNewPlan, ownRun }: AssessOptions,
+  { ownRun }: AssessOptions,
 ): Promise<Pick<StatusReport, 'advice' | 'run' | 'recipes' | 'refusals'>> {
   const errors = machines.findings.filter(({ severity }) => severity === 'error')
   const isRecoveryDue = async ({ isDispensable }: RunEvidence): Promise<boolean> => {
@@ -70,10 +68,10 @@ async function adviseOnRunOrCluster(
     return (await adviseOnCluster(context, errors)).repairs.some(({ verb }) => verb === 'recover')
   }
   const adviseWithoutRun = async () => (await adviseOnCluster(context, errors)).advice
-  const runContext = { ...context, ...context.connection, tryNewPlan, isRecoveryDue, adviseWithoutRun }
+  const runContext = { ...context, ...context.connection, isRecoveryDue, adviseWithoutRun }
   const run = await readRunState(runContext, context.io)
   if (run && run.report.id !== ownRun) return { run: run.report, advice: run.advice }
-  const { advice, recipes, refusals } = await adviseOnCluster({ ...context, tryNewPlan }, errors)
+  const { advice, recipes, refusals } = await adviseOnCluster(context, errors)
   const furtherRefusals = refusals.filter(({ code }) => !errors.some(error => error.code === code))
   return {
     advice,

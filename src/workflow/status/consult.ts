@@ -2,11 +2,11 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { explainWhyRunShouldNotResume } from '../../diagnosis/restOfRun.ts'
-import { type ConsultRemedies, getRunAddress, isRunOfCopy, type TryNewPlan } from '../runs/outdated.ts'
+import { type ConsultRemedies, getRunAddress, isRunOfCopy } from '../runs/outdated.ts'
 import { loadValidPlaybook } from '../observe/load.ts'
 
 /** Looks at the cluster as `status` does, and words the end of a failed run with its remedies. */
-export function createRemedyConsultant(io: Io, tryNewPlan: TryNewPlan): ConsultRemedies {
+export function createRemedyConsultant(io: Io): ConsultRemedies {
   return async (run, rest) => {
     if (isRunOfCopy(run)) return undefined
     const quiet = { ...io, err: () => undefined }
@@ -14,17 +14,17 @@ export function createRemedyConsultant(io: Io, tryNewPlan: TryNewPlan): ConsultR
     const consult = async () => {
       // Only a failed run needs these.
       const { inspectCluster } = await import('./observeCluster.ts')
+      const { planRunAgain } = await import('../apply/planAgain.ts')
       const { reportStatus } = await import('./statusReport.ts')
       const { renderShortStatus } = await import('../../views/statusScreen.ts')
       return inspectCluster(await loadValidPlaybook(file, quiet), quiet, async context => {
         if (rest) {
-          const { newPlan } = await tryNewPlan(run)
+          const { newPlan } = await planRunAgain(run, io)
           if (explainWhyRunShouldNotResume(rest, newPlan, context.diagnosis) === undefined) return undefined
         }
         const report = await reportStatus(context, { ownRun: run.at.id })
         // The same plan would only fail again.
-        if (report.next.length === 0 || report.next.some(line => line.startsWith('runbook plan ')))
-          return undefined
+        if (report.next.length === 0 || report.advice.some(({ showsPlan }) => showsPlan)) return undefined
         const command = formatCommand({ verb: 'status', file })
         return renderShortStatus(report, { command, mayWatch: io.interactive }, io.errStyle.columns)
       })

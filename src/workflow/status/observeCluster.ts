@@ -13,9 +13,9 @@ import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { cutOffFact } from '../../products/copy/facts.ts'
 import { products } from '../../procedures/catalog/products.ts'
+import type { AnswerMemory } from '../../run/answerMemory.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
-import type { TryNewPlan } from '../runs/outdated.ts'
 import { chooseBaseline } from '../observe/appliedPlaybook.ts'
 import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
@@ -60,7 +60,6 @@ export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
-  readonly tryNewPlan?: TryNewPlan | undefined
 }
 
 export function listExpectedStatusQueries(topology: Topology): readonly FactRef[] {
@@ -75,8 +74,9 @@ export async function inspectCluster<T>(
   playbookAsWritten: ValidPlaybook,
   io: Io,
   use: (context: StatusContext) => Promise<T>,
+  memory?: AnswerMemory,
 ): Promise<T> {
-  const options = { prefetch: listExpectedStatusQueries(playbookAsWritten.topology), isUrgent: true } as const
+  const options = { prefetch: listExpectedStatusQueries(playbookAsWritten.topology), isUrgent: true, memory }
   const connectReadOnly = (version: ValidPlaybook) => readHosts(version, products, 'look', io, options)
   const { playbook, hosts } = await readForStatus(playbookAsWritten, connectReadOnly)
   return disconnectAfter(hosts, () => observeCluster(playbook, hosts.observation, hosts, io).then(use))

@@ -28,6 +28,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
+import { planRunAgain } from '../apply/planAgain.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { hasHolderExited, isIdOfExecCommand } from '../runs/lock.ts'
 import { explainLostData, type ObservedPlaybook } from '../runs/lostData.ts'
@@ -37,12 +38,7 @@ import {
   listUnfinishedSteps,
   replayJournal,
 } from '../runs/openCommands.ts'
-import {
-  findRepeatedEnding,
-  explainRepeatedFailure,
-  hasPlaybookChanged,
-  type TryNewPlan,
-} from '../runs/outdated.ts'
+import { findRepeatedEnding, explainRepeatedFailure, hasPlaybookChanged } from '../runs/outdated.ts'
 import { canAbandonRunForRepair } from '../runs/dispensable.ts'
 import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import { isAbandoned } from '../runs/abandoned.ts'
@@ -59,7 +55,6 @@ import { takeInSuccessors } from '../../diagnosis/machineRemedies.ts'
 
 interface StoppedRunContext extends ObservedPlaybook, RunConnection {
   readonly diagnosis: Diagnosis
-  readonly tryNewPlan?: TryNewPlan | undefined
 }
 
 interface RunContext extends StoppedRunContext {
@@ -288,7 +283,7 @@ async function readRunEvidence(run: StoredRun, context: StoppedRunContext, io: I
     edited: isEdited ? await explainEditedSteps(run, quiet) : undefined,
     lostData: await explainLostData(run, quiet, context),
   }
-  return addVerdictOfNewPlan(evidence, run, context)
+  return addVerdictOfNewPlan(evidence, run, context, io)
 }
 
 /** Plans the run's command again, and adds whether that plan is accepted and agrees with the rest of the run. */
@@ -296,6 +291,7 @@ async function addVerdictOfNewPlan(
   evidence: RunEvidence,
   run: StoredRun,
   context: StoppedRunContext,
+  io: Io,
 ): Promise<RunEvidence> {
   const state = judgeRun(evidence)
   const isOutdated = state.is === 'outdated'
@@ -313,11 +309,11 @@ async function addVerdictOfNewPlan(
   const wouldStartOver = run.origin.by?.verb === 'migrate' || evidence.namedRestore?.isDataBack === true
   const canCompare = hasSameValues && !wouldStartOver
   if (!isOutdated && !(state.is === 'resumable' && canCompare)) return evidence
-  const replanned = await context.tryNewPlan?.(run)
+  const replanned = await planRunAgain(run, io)
   const rest = getUnfinishedWork(run, replayJournal(run))
   return {
     ...evidence,
-    blocked: evidence.blocked ?? explainWhyRunShouldNotResume(rest, replanned?.newPlan, context.diagnosis),
-    isNewPlanAccepted: replanned?.isAccepted,
+    blocked: evidence.blocked ?? explainWhyRunShouldNotResume(rest, replanned.newPlan, context.diagnosis),
+    isNewPlanAccepted: replanned.isAccepted,
   }
 }

@@ -1,0 +1,76 @@
+// The commands besides `apply`, as `planFor` takes them.
+import type { HostName } from '../../plan/step.ts'
+import { listCollectProducts } from '../../procedures/catalog/forCollect.ts'
+import { productsForConverge } from '../../procedures/catalog/forConverge.ts'
+import { productsForCopy } from '../../procedures/copy/restore.ts'
+import type { Recipe } from '../../procedures/recover/recipe.ts'
+import { withNamedSurvivor } from '../../procedures/recover/survivor.ts'
+import { resetProducts } from '../../procedures/reset/index.ts'
+import { productsForRestore } from '../../procedures/restore/products.ts'
+import { hasSnapshots, type RestoreSource } from '../../procedures/restore/steps.ts'
+import { listRestorableData } from '../../procedures/restore/summary.ts'
+import { listProductsForBackup } from '../backups/backups.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { Command } from './planFor.ts'
+
+/** Starts what is stopped and sets up what is missing: the steps of `apply` that change no healthy member. */
+export const convergeCommand: Command = {
+  by: { verb: 'converge' },
+  purpose: 'converge',
+  products: productsForConverge,
+  optionalHosts: ({ topology, without }) => [...(topology.absent?.nodes ?? []), ...without],
+  excludedHostsHelp: 'repeat this command when they are back',
+  startsCluster: () => true,
+  sparesHealthyMembers: true,
+}
+
+export const buildRecoverCommand = (
+  recipe: Recipe,
+  lost: readonly HostName[],
+  survivor?: HostName,
+): Command => ({
+  by: { verb: 'recover', recipe: recipe.name },
+  purpose: 'recover',
+  products: withNamedSurvivor(recipe.products(lost), survivor),
+  optionalHosts: ({ without }) => without,
+  excludedHostsHelp: 'when the hosts are back, `runbook repair FILE` rejoins them',
+})
+
+/** @param from the absolute path of the playbook whose backup it is, if that is another */
+export function buildRestoreCommand(source: RestoreSource, from?: string): Command {
+  const { only, isStage } = source
+  return {
+    by: { verb: 'restore', set: source.set.set, ...(only && { only }), ...(from !== undefined && { from }) },
+    purpose: 'restore',
+    products: from === undefined ? productsForRestore(source) : productsForCopy(source),
+    ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
+    // A stage of `repair` carries out no edit.
+    ...(!isStage && { listRestorable: topology => listRestorableData(topology, source) }),
+    alsoNeeded: hasSnapshots(source) && source.restic,
+  }
+}
+
+export const buildBackupCommand = (
+  playbook: ValidPlaybook,
+  name: string,
+  hasRegistryLogin = true,
+  killedBackupName?: string,
+): Command => ({
+  by: { verb: 'backup', set: name },
+  purpose: 'backup',
+  products: listProductsForBackup(playbook, name, hasRegistryLogin, killedBackupName),
+  // One dead worker must not block the backup.
+  skipsUnneededHosts: true,
+  excludedHostsHelp: 'the backup is complete anyway, because it needs no data from the skipped hosts',
+  alsoNeeded: playbook.topology.backup?.restic,
+})
+
+/** Every host must answer. A skipped one would still accept pushes, and the collection could delete those new images. */
+export const buildCollectCommand = (untagged: boolean | undefined): Command => ({
+  by: { verb: 'collect', ...(untagged && { untagged }) },
+  purpose: 'collect',
+  products: listCollectProducts(untagged),
+})
+
+/** Every host must answer. A skipped one would stay a member of the deleted swarm. */
+export const resetCommand: Command = { by: { verb: 'reset' }, purpose: 'reset', products: resetProducts }

@@ -1,0 +1,99 @@
+// Answers what a command would do. `apply`, `recover`, `restore`, `repair`, drills and the advice of `status` all ask here.
+import type { Product } from '../../compile/product.ts'
+import { listOptionalHosts } from '../../compile/usedHosts.ts'
+import type { Finding } from '../../findings/finding.ts'
+import type { HostName, Plan } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers.ts'
+import { products } from '../../procedures/catalog/products.ts'
+import { chooseRecipeToStartStoppedCluster } from '../../procedures/recover/startStoppedCluster.ts'
+import type { Planned } from '../observe/appliedPlaybook.ts'
+import { excludeHostsThatRestoreCanSpare, excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { type Look, lookOnConnection } from '../observe/look.ts'
+import { excludeUnreachableHostsThatMayFail, listSkippedUnreachable } from '../observe/mayFail.ts'
+import type { Observation } from '../observe/observation.ts'
+import type { Purpose } from '../observe/readHosts.ts'
+import { warnOfUnseenCluster } from '../observe/unseen.ts'
+import type { PlanCommand } from '../runs/runFolder.ts'
+import { planTowardBaseline } from './towardRecord.ts'
+
+/** A command that changes hosts, with all that decides its plan. */
+export interface Command {
+  /** The command as its run stores it. Undefined means `runbook apply`. */
+  readonly by?: PlanCommand
+  readonly purpose: Purpose
+  readonly products: readonly Product[]
+  /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
+  readonly optionalHosts?: (playbook: ValidPlaybook, plan: Plan) => readonly HostName[]
+  /** If true, unreachable hosts are skipped, provided that no step needs them. */
+  readonly skipsUnneededHosts?: true
+  readonly excludedHostsHelp?: string
+  /** Data with the secret references of steps that appear only once the hosts have answered. They are read in advance too. */
+  readonly alsoNeeded?: unknown
+  /** Lists the data of a restore's backup set that a topology has a place for. */
+  readonly listRestorable?: (topology: Topology) => readonly string[]
+  /** Tells whether a stopped cluster gets a plan that only starts it. The command is then planned again. */
+  readonly startsCluster?: (planned: Planned) => boolean
+  /** True for a stage of a repair, which is refused if it would change a healthy member. */
+  readonly sparesHealthyMembers?: boolean
+}
+
+/** The plan of a command, and its findings. `command` is the one that starts the cluster, if that has to come first. */
+export interface CommandPlan extends Planned {
+  readonly command: Command
+  /** The hosts that may be unreachable. The plan cannot run while any other is. */
+  readonly optionalHosts: readonly HostName[]
+}
+
+export const applyCommand: Command = {
+  purpose: 'apply',
+  products,
+  optionalHosts: ({ topology, without }, plan) => [...listOptionalHosts(topology, plan), ...without],
+}
+
+/** Returns the plan of a command, with its findings. It prints nothing, asks nothing and changes nothing. */
+export async function planFor(command: Command, look: Look): Promise<CommandPlan> {
+  const planned = await (look.isOfBaseline
+    ? look.read(look.playbook, command)
+    : planTowardBaseline(command, look))
+  const { playbook, hosts } = planned
+  const observation = excludeSilentHosts(command, planned)
+  const optionalHosts = command.optionalHosts
+    ? [...command.optionalHosts(playbook, observation.plan), ...listSkippedUnreachable(observation)]
+    : (observation.plan.without?.hosts ?? [])
+  const result = { command, playbook, hosts: { ...hosts, observation }, optionalHosts }
+  const starter = listMissingHosts(result).length === 0 ? findCommandThatStartsCluster(result) : undefined
+  if (starter) return planFor(starter, lookOnConnection(playbook, hosts, look.io, hosts.observation))
+  const mayInstallCluster = command.purpose === 'apply' || command.purpose === 'converge'
+  const warned = mayInstallCluster ? warnOfUnseenCluster(observation, playbook) : observation
+  const breaches = command.sparesHealthyMembers
+    ? checkHealthyMembersStay(observation.plan, observation.facts, playbook.topology)
+    : []
+  const findings = listErrors(warned).length > 0 ? warned.findings : [...warned.findings, ...breaches]
+  return { ...result, hosts: { ...hosts, observation: { ...warned, findings } } }
+}
+
+/** Lists the unreachable hosts without which the plan cannot run. */
+export function listMissingHosts({ hosts, optionalHosts }: CommandPlan): readonly HostName[] {
+  return [...hosts.observation.unreachable.keys()].filter(host => !optionalHosts.includes(host))
+}
+
+export const listErrors = ({ findings }: Pick<Observation, 'findings'>): readonly Finding[] =>
+  findings.filter(({ severity }) => severity === 'error')
+
+function excludeSilentHosts({ by, skipsUnneededHosts }: Command, { playbook, hosts }: Planned): Observation {
+  if (skipsUnneededHosts) return excludeUnneededUnreachable(hosts.observation)
+  const observation = excludeUnreachableHostsThatMayFail(hosts.observation)
+  return by?.verb === 'restore' && by.from === undefined
+    ? excludeHostsThatRestoreCanSpare(observation, playbook.topology)
+    : observation
+}
+
+function findCommandThatStartsCluster(planned: CommandPlan): Command | undefined {
+  const { startsCluster, ...command } = planned.command
+  if (!startsCluster?.(planned)) return undefined
+  const { topology, without: lost } = planned.playbook
+  const recipe = chooseRecipeToStartStoppedCluster({ topology, facts: planned.hosts.observation.facts, lost })
+  return recipe && { ...command, purpose: 'start', products: recipe.products(lost) }
+}
