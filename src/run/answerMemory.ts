@@ -1,13 +1,22 @@
 // What the hosts have answered during one look of a `repair`. Its diagnosis, its forecasts and the plan of its stage share the answers.
 // The look ends before the hosts are locked, so that the lock and the steps ask anew.
 import type { LeaseStatus } from '../hosts/agent/lease.ts'
+import type { Exit } from '../plan/exit.ts'
 import type { HostName, Json } from '../plan/step.ts'
 
 /** Finding out that a machine or an export is silent takes a whole time limit, so that is remembered beyond a look, for this long. */
 const SILENCE_VALID_MS = 20_000
 
+interface Look {
+  readonly answers: Map<string, Json>
+  /** The results by host and command. Several queries may share a command, and one that has failed has no answer. */
+  readonly exits: Map<string, Exit>
+  /** The state of each host's lock when it was first asked. */
+  readonly leases: Map<HostName, LeaseStatus>
+}
+
 export class AnswerMemory {
-  #look: { readonly answers: Map<string, Json>; readonly leases: Map<HostName, LeaseStatus> } | undefined
+  #look: Look | undefined
   readonly #silences = new Map<string, { readonly answer: unknown; readonly untilMs: number }>()
   readonly #nowMs: () => number
 
@@ -16,7 +25,7 @@ export class AnswerMemory {
   }
 
   beginLook(): void {
-    this.#look = { answers: new Map(), leases: new Map() }
+    this.#look = { answers: new Map(), exits: new Map(), leases: new Map() }
   }
 
   endLook(): void {
@@ -27,9 +36,9 @@ export class AnswerMemory {
     this.#silences.clear()
   }
 
-  /** The state of each host's lock when it was first asked. Undefined between two looks. */
-  get leases(): Map<HostName, LeaseStatus> | undefined {
-    return this.#look?.leases
+  /** Undefined between two looks. */
+  get look(): Omit<Look, 'answers'> | undefined {
+    return this.#look
   }
 
   recall(key: string): Json | undefined {

@@ -51,6 +51,7 @@ export async function readFactsFromHosts(
   const unique = uniqueQueries(refs)
   const byHost = Map.groupBy(unique, ref => ref.host)
   const { memory } = runtime
+  const look = memory?.look
   const accept = (key: string, fact: Fact | undefined, answer: Json): void => {
     facts.set(key, answer)
     if (fact?.secret) registerAllStringsAsSecrets(answer, runtime)
@@ -85,26 +86,15 @@ export async function readFactsFromHosts(
     [...byHost].map(async ([host, allRefs]) => {
       try {
         // Even a host whose answers are all known must still be there, and not be left out.
-        if (memory?.leases) await sessions.to(host)
-        const knownLease = memory?.leases?.get(host)
+        if (look) await sessions.to(host)
+        const knownLease = look?.leases.get(host)
         if (knownLease) leases.set(host, knownLease)
         const hostRefs = memory ? allRefs.filter(ref => !isRecalled(ref)) : allRefs
         // Build all commands first, so that their secrets are registered for masking before any output arrives.
         const queries = (await Promise.all([...combineQueriesPerFact(hostRefs, runtime)].map(prepare))).flat()
         if (queries.length === 0) return
-        const session = await sessions.to(host)
-        // Queries that need the same command share one execution of that command.
-        const distinct = new Map(queries.map(({ commandKey, line }) => [commandKey, line]))
-        const askedMs = runtime.clock.now()
-        const exits = await session.probe([...distinct.values()], {
-          timeoutMs: queries.reduce(
-            (ms, { fact }) => Math.max(ms, 1000 * (fact.timeoutSeconds ?? 0)),
-            PROBE_TIMEOUT_MS,
-          ),
-          ...(onLease && !knownLease && { onLease: (lease: LeaseStatus) => void leases.set(host, lease) }),
-        })
-        const asking = { askedMs, answeredMs: runtime.clock.now() }
-        const exitsByCommand = new Map([...distinct.keys()].map((commandKey, i) => [commandKey, exits[i]]))
+        const onOwnLease = onLease && !knownLease && ((lease: LeaseStatus) => void leases.set(host, lease))
+        const exitsByCommand = await runCommands(host, queries, runtime, sessions, onOwnLease || undefined)
         const report: ReportBadFile = (file, problem) =>
           runtime.reportBadFile?.(`${file} on ${host}`, problem)
         for (const { ref, key, fact, commandKey } of queries) {
@@ -116,7 +106,7 @@ export async function readFactsFromHosts(
           const answer =
             exit?.code === undefined
               ? undefined
-              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, {
+              : tryParseQueryOutput(fact, exit, ref.args, {
                   redact: runtime.redact,
                   secret: runtime.secret,
                   report,
@@ -138,7 +128,7 @@ export async function readFactsFromHosts(
     }),
   )
   for (const [host, lease] of pickInKeyOrder(byHost.keys(), leases)) {
-    memory?.leases?.set(host, lease)
+    look?.leases.set(host, lease)
     onLease?.(host, lease)
   }
   return {
@@ -150,6 +140,35 @@ export async function readFactsFromHosts(
     // A query for the argument of another may have gone to a further host.
     unreachable: pickInKeyOrder([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
   }
+}
+
+/** Runs each command of the queries once, in one round trip, unless the present look has its result. */
+async function runCommands(
+  host: HostName,
+  queries: readonly FactQuery[],
+  { clock, memory }: Runtime,
+  sessions: Sessions,
+  onLease: ((lease: LeaseStatus) => void) | undefined,
+): Promise<ReadonlyMap<string, Exit | undefined>> {
+  const known = memory?.look?.exits
+  const results = new Map(queries.map(({ commandKey }) => [commandKey, known?.get(host + commandKey)]))
+  const open = queries.filter(({ commandKey }) => !results.get(commandKey))
+  const lines = new Map(open.map(({ commandKey, line }) => [commandKey, line]))
+  if (lines.size === 0) return results
+  const session = await sessions.to(host)
+  const askedMs = clock.now()
+  const timeoutMs = open.reduce(
+    (ms, { fact }) => Math.max(ms, 1000 * (fact.timeoutSeconds ?? 0)),
+    PROBE_TIMEOUT_MS,
+  )
+  const exits = await session.probe([...lines.values()], { timeoutMs, ...(onLease && { onLease }) })
+  const asking = { askedMs, answeredMs: clock.now() }
+  for (const [i, commandKey] of [...lines.keys()].entries()) {
+    const exit = exits[i] && { ...exits[i], asking }
+    results.set(commandKey, exit)
+    if (exit?.code !== undefined) known?.set(host + commandKey, exit)
+  }
+  return results
 }
 
 /** Maps each query to the one whose command is run for it. That is the query itself, unless its fact lets queries share a command. */

@@ -25,7 +25,7 @@ export async function repeatFailedQueries(
   }
   const owed = listOwed(first, first.facts)
   if (owed.length === 0) return { ...first, unanswered: [] }
-  const second = await readFactsFromHosts(owed, runtime, sessions)
+  const second = await readFactsFromHosts(owed, { ...runtime, memory: undefined }, sessions)
   const facts = new Map([...first.facts, ...second.facts])
   const unreachable = new Map([...first.unreachable, ...second.unreachable])
   const cutOff = owed.filter(({ host }) => unreachable.has(host))
