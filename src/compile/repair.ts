@@ -1,5 +1,4 @@
 /** The ways back, and the edit that they leave out, as data that the diagnosis shares with the views. */
-import type { AdvisedCommand } from '../plan/advisedCommand.ts'
 
 /** Names of the recovery procedures (recipes), as used on the command line, in drills and in reports. */
 export type RecipeName =
@@ -38,8 +37,8 @@ export type Repair =
   | { readonly verb: 'replace'; readonly hosts: readonly string[]; readonly set?: string }
   /** Stops the machines that were given up, and serve again. */
   | { readonly verb: 'stopReturned' }
-  /** Takes an unfinished run further. `by` is the command that began it. */
-  | { readonly verb: 'windUp'; readonly command: AdvisedCommand; readonly by: string }
+  /** Ends an unfinished run, which frees its hosts. `fromHost` has its journal, if this machine does not. */
+  | { readonly verb: 'closeRun'; readonly run: string; readonly fromHost?: string | undefined }
   | { readonly verb: 'apply'; readonly prune?: true }
   | { readonly verb: 'backup create' | 'backup fetch' | 'backup list' | 'plan' }
   | { readonly verb: 'recover'; readonly recipe: RecipeName }
@@ -55,21 +54,12 @@ export interface Edit {
   readonly upgrades?: { readonly [key: string]: string }
 }
 
-const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore', 'backup fetch']
-const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'fetch', 'collect']
+const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore', 'backup fetch', 'closeRun']
 
 /** True if the repair is about machines outside the playbook. It has neither a plan nor a command of its own. */
 export const concernsFormerMachines = ({ verb }: Repair): boolean =>
   verb === 'replace' || verb === 'stopReturned'
 
 /** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
-export function isAutomaticRepair(repair: Repair): boolean {
-  const endsUnfinishedRun = repair.verb === 'windUp'
-  if (!endsUnfinishedRun)
-    return AUTOMATIC_REPAIR_VERBS.includes(repair.verb) || concernsFormerMachines(repair)
-  return isSafeWayToEndRun(repair.command, repair.by)
-}
-
-function isSafeWayToEndRun({ verb: way }: AdvisedCommand, interruptedVerb: string): boolean {
-  return way === 'abandon' || (way === 'resume' && VERBS_THAT_SPARE_HEALTHY_MEMBERS.includes(interruptedVerb))
-}
+export const isAutomaticRepair = (repair: Repair): boolean =>
+  AUTOMATIC_REPAIR_VERBS.includes(repair.verb) || concernsFormerMachines(repair)

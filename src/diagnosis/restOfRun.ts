@@ -9,6 +9,7 @@ import { comesFromPlaybook } from '../plan/only.ts'
 import { listAffectedHosts } from '../plan/order.ts'
 import { forecastPlan } from '../plan/forecast.ts'
 import type { Check, HostName, Plan, Step } from '../plan/step.ts'
+import { getEffects } from '../products/stepEffects.ts'
 import type { Diagnosis } from './diagnosis.ts'
 
 type Steps = readonly Step[]
@@ -36,6 +37,30 @@ const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 
 /** A command with a longer time limit installs or copies something, and may outlive its run. */
 const SHORT_COMMAND_SECONDS = 600
+
+const losesData = (step: Step): boolean => Boolean(getEffects(step).restores ?? getEffects(step).givesUp)
+
+/** Finds the step that is next to give up members or to go back to a backup, unless such a step has already changed the cluster. */
+export function findNextLoss({ steps }: Plan, work: UnfinishedWork): Step | undefined {
+  const first = steps.find(losesData)
+  return work.verb !== 'apply' && first && work.steps.includes(first) ? first : undefined
+}
+
+/** Describes a loss that the rest of a run would cause, although the members as they are now no longer call for it. */
+export function explainChangedTarget(
+  plan: Plan,
+  work: UnfinishedWork,
+  newPlan: NewPlan | undefined,
+): string | undefined {
+  const step = findNextLoss(plan, work)
+  if (!step || !newPlan) return undefined
+  const isStillPlanned = newPlan.refusal === undefined && newPlan.plan.steps.some(({ id }) => id === step.id)
+  // The step's own work may be the reason why a new plan differs, unless a lost host is back.
+  const mayHaveActed = work.begun.includes(step) || isGoalMet(step, newPlan.facts)
+  const isLostHostBack = plan.without?.hosts.some(host => !newPlan.plan.without?.hosts.includes(host))
+  if (isStillPlanned || (mayHaveActed && !isLostHostBack)) return undefined
+  return `the cluster has changed, and a new plan would not run this step: ${step.title}`
+}
 
 export function explainWhyRunShouldNotResume(
   work: UnfinishedWork,

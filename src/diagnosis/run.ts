@@ -19,8 +19,6 @@ type OtherSign = 'running' | 'unreadable' | 'withoutCopy' | 'replaced' | 'finish
  * undefined was not seen, or was not looked for.
  */
 export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: string | undefined } & {
-  /** The command that began the run, unless that is `apply`. */
-  readonly by?: string | undefined
   readonly drill?: { readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
   /** The host whose copy of the journal shows that another machine has resumed the run. */
   readonly newerCopy?: { readonly host: HostName; readonly why: string } | undefined
@@ -32,13 +30,6 @@ export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: stri
   readonly hasWorkToKeep?: boolean
   /** Set for a restore of named volumes or of a service, which replaces their data whether it is lost or not. */
   readonly namedRestore?: { readonly isDataBack: boolean }
-  /** True for a backup or collection of which no command may be deleting data, or running on a silent host. */
-  readonly isDispensable?: boolean
-  /** True if the cluster does not work until a recovery has run, which the run's locks prevent. */
-  readonly isRecoveryDue?: boolean
-  /** The hosts that the run has begun to change, and those whose step may still be running. */
-  readonly touchedHosts?: readonly HostName[]
-  readonly busyHosts?: readonly HostName[]
 }
 
 /** The state of an unfinished run. `why` is a sentence for people. */
@@ -61,9 +52,7 @@ export function judgeRun(evidence: RunEvidence): RunState {
   if (evidence.unreadable !== undefined) return { is: 'unknown', why: evidence.unreadable }
   // A host that does not answer may have the only copy.
   if (evidence.withoutCopy !== undefined)
-    return hosts.length > 0 && evidence.isRecoveryDue !== true
-      ? waiting
-      : { is: 'withoutCopy', why: evidence.withoutCopy }
+    return hosts.length > 0 ? waiting : { is: 'withoutCopy', why: evidence.withoutCopy }
   if (evidence.replaced !== undefined) return { is: 'replaced', why: evidence.replaced }
   if (evidence.finished !== undefined && evidence.otherVersion === undefined)
     return { is: 'finished', why: evidence.finished }
@@ -76,8 +65,6 @@ export function judgeRun(evidence: RunEvidence): RunState {
     return { is: 'toAbandon', why: `${why}, and a new plan may take restored data back to the backup again` }
   if (cause && why !== undefined && isNewPlanAccepted !== false)
     return { is: 'outdated', cause, why, ...(evidence.hasWorkToKeep && { hasWorkToKeep: true }) }
-  if (hosts.length > 0 && evidence.isRecoveryDue === true)
-    return { is: 'toAbandon', why: `${silence}, and its locks keep the recovery from starting` }
   if (hosts.length > 0) return waiting
   if (why !== undefined) return { is: 'toAbandon', why: `${why}; a new plan for it would be refused` }
   return { is: 'resumable', why: 'it can continue where it stopped' }

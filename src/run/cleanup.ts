@@ -8,21 +8,21 @@ import { findDueCleanup } from './dueCleanup.ts'
 import type { Recorder } from './recorder.ts'
 import { runStep } from './runStep.ts'
 import { findQuorumThatStepWouldBreak, listVoterChecks } from './schedule.ts'
-import type { StepContext } from './stepContext.ts'
+import type { ExecuteOptions, StepContext } from './stepContext.ts'
 
 export class Cleanup {
   private readonly plan: Plan
   private readonly recorder: Recorder
   private readonly context: StepContext
-  private readonly width: number
+  private readonly options: Pick<ExecuteOptions, 'width' | 'onlyCleansUp'>
   private readonly stepsByHost: ReadonlyMap<HostName, readonly Step[]>
 
-  constructor(plan: Plan, recorder: Recorder, context: StepContext, width: number) {
+  constructor(plan: Plan, recorder: Recorder, context: StepContext, options: ExecuteOptions) {
     this.plan = plan
     this.recorder = recorder
     // A stop request is one of the reasons for a cleanup, so it must not cancel the cleanup's waits and retries.
     this.context = { ...context, stop: new AbortController().signal }
-    this.width = width
+    this.options = options
     this.stepsByHost = Map.groupBy(plan.steps, ({ host }) => host)
   }
 
@@ -47,7 +47,7 @@ export class Cleanup {
     const { cleanup } = recorder.run
     if (cleanup === undefined) return
     await this.runSteps(cleanup.steps)
-    if (recorder.isHalted) return
+    if (recorder.isHalted || this.options.onlyCleansUp) return
     const [repeat, failedHosts] = [new Set(cleanup.repeat), recorder.failing.hosts()]
     const steps = this.plan.steps.filter(
       ({ id, host }) => repeat.has(id) && id !== assumed && !failedHosts.includes(host),
@@ -62,7 +62,7 @@ export class Cleanup {
     for (const step of this.plan.steps.filter(({ id }) => wanted.has(id))) {
       const round = rounds.at(-1)
       const fits =
-        round && round.length < this.width && stepIdWithoutHost(round[0]) === stepIdWithoutHost(step)
+        round && round.length < this.options.width && stepIdWithoutHost(round[0]) === stepIdWithoutHost(step)
       if (fits && step.during.length === 0) round.push(step)
       else rounds.push([step])
     }
@@ -94,6 +94,7 @@ export class Cleanup {
 
   /** A command that timed out or was aborted has been killed. */
   private mayHostBeBusy(host: HostName, except?: Step): boolean {
+    if (this.options.onlyCleansUp) return false
     return (this.stepsByHost.get(host) ?? []).some(step => {
       const { state, open: startedOp, failure } = this.recorder.run.steps.get(step.id) ?? {}
       const wasKilled = failure?.why === 'timeout' || (failure?.why === 'in-doubt' && failure.aborted)

@@ -40,9 +40,11 @@ export async function executePlan(
     recordRunStarted(plan, recorder, options)
     recordAssumedStepOutcome(plan, recorder, options)
     recorder.noteFailuresOfKilledCleanup()
-    const cleanup = new Cleanup(plan, recorder, context, options.width)
+    const cleanup = new Cleanup(plan, recorder, context, options)
     await cleanup.resume(options.assume?.step)
-    const blockedSteps = await new Scheduler(plan, recorder, context, cleanup, options).runSteps()
+    const blockedSteps = options.onlyCleansUp
+      ? []
+      : await new Scheduler(plan, recorder, context, cleanup, options).runSteps()
     if (options.signal.aborted || !isWaitingForAnswer(recorder.run)) await cleanup.start()
     const outcome = determineRunOutcome(recorder.run)
     recorder.record({ kind: 'run-ended', outcome, ...(blockedSteps.length > 0 && { held: blockedSteps }) })

@@ -103,6 +103,8 @@ export interface ExecuteOptions {
    * A host qualifies only if no other run has locked it since the interruption.
    */
   readonly continued?: ReadonlySet<HostName>
+  /** If true, only the due `rescue` and `always` steps run. The caller has seen all earlier commands end. */
+  readonly onlyCleansUp?: true | undefined
   /** If true, sends each step in its own message instead of batching steps. */
   readonly oneByOne?: boolean
   /** Sessions to use and leave open. By default the run opens and closes its own. */

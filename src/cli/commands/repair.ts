@@ -4,11 +4,10 @@ import type { RepairArgs, StageCommands } from '../../workflow/repair/runStage.t
 import { closeRun } from './abandon.ts'
 import { backup } from './backup.ts'
 import { restore } from './restore.ts'
-import { resume } from './resume.ts'
 
 const fetchBackups: StageCommands['fetchBackups'] = (args, io) =>
   backup({ ...args, what: 'fetch', json: false }, io)
 
 export function repair(args: RepairArgs, io: Io): Promise<number> {
-  return repairCluster(args, { restore, resume, abandon: closeRun, fetchBackups }, io)
+  return repairCluster(args, { restore, abandon: closeRun, fetchBackups }, io)
 }

@@ -4,19 +4,26 @@ import { formatCommand, formatFlagName } from '../../adapters/terminal/formatCom
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { judgeRun, type RunEvidence, type RunState } from '../../diagnosis/run.ts'
+import { judgeRun, type RunState } from '../../diagnosis/run.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { markAbandoned } from '../../workflow/runs/abandoned.ts'
 import { answerOpenQuestions, findRunToAnswer } from '../../workflow/runs/answerFlag.ts'
-import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
+import {
+  concludeFailedRun,
+  concludeRun,
+  releaseRestoredSet,
+  suggestCommandInSummary,
+} from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { confirmFetchedWork } from '../../workflow/runs/fetchedWork.ts'
+import { disconnectAfter } from '../../workflow/observe/hostSessions.ts'
+import { judgeStoppedRun, type RunQuestion } from '../../workflow/runs/judgeStoppedRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
-import { explainLostData, recordRegistryWipeBeforeResume } from '../../workflow/runs/lostData.ts'
+import { recordRegistryWipeBeforeResume } from '../../workflow/runs/lostData.ts'
 import {
   listUnfinishedSteps,
   mayHaveStepsStillRunning,
@@ -42,7 +49,7 @@ import {
 } from '../../workflow/runs/runFolder.ts'
 import { type LockedRun, runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
-import { readFolderEvidence, explainEditedSteps, readHostEvidence } from '../../workflow/runs/runEvidence.ts'
+import { readFolderEvidence } from '../../workflow/runs/runEvidence.ts'
 import { parseWaiver, requireWaivable } from '../../workflow/runs/waivers.ts'
 import { readVerdictAfterRun } from '../../workflow/status/verdictAfterRun.ts'
 import { createRemedyConsultant } from '../../workflow/status/consult.ts'
@@ -50,8 +57,6 @@ import { finishRunWithNewPlan } from './replan.ts'
 import { planRunAgain } from '../../workflow/apply/planAgain.ts'
 import { prepareContinuation, requireEditableRun } from '../../workflow/runs/continuation.ts'
 import { type Assumptions, settleOpenSteps } from '../../workflow/runs/settleSteps.ts'
-import { readBackupsQuietly } from '../../workflow/backups/backups.ts'
-import { releaseAfterResume } from '../../workflow/backups/inUse.ts'
 import { reportRisksOfRun } from '../../workflow/apply/reportRisks.ts'
 
 export interface ResumeArgs extends DisplayFlags, Omit<RunArgs, 'dryRun'> {
@@ -82,9 +87,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const waiver = parseWaiver(args)
   const selected = await selectRunToResume(args, resolvePath(io.cwd, args.runsDir), io)
   const code = await resumeRun({ ...selected, waiver }, args, io)
-  return args.dryRun || args.nesting?.isStage
-    ? code
-    : reportRisksOfRun(code, 'the run', selected.storedRun, io)
+  return args.dryRun ? code : reportRisksOfRun(code, 'the run', selected.storedRun, io)
 }
 
 async function resumeRun(
@@ -111,18 +114,12 @@ async function resumeRun(
   requireWritableJournal(at)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   if (judgeRun(folderEvidence).is === 'finished') return concludeFinishedRun(storedRun, args, io)
-  await requireResumable(storedRun, folderEvidence, io)
   const isEdited = await hasPlaybookChanged(storedRun, io)
-  const edited = isEdited
-    ? await explainEditedSteps(storedRun, io, assume?.done ? assume.step : undefined)
-    : undefined
-  await requireResumable(storedRun, { edited }, io)
-  await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
   const { runtime, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    const hostEvidence = await readHostEvidence(storedRun, { runtime, sessions })
-    await requireResumable(storedRun, hostEvidence, io)
+    const assumedDone = assume?.done ? assume.step : undefined
+    await requireResumable(storedRun, { connection: { runtime, sessions }, assumedDone }, io)
     if (waiver) await requireWaivable(waiver, { ...storedRun, runtime, sessions })
     const answering =
       args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
@@ -186,15 +183,6 @@ async function resumeRun(
   }
 }
 
-/** A stopped restore has kept its set from being pruned. If the note cannot be removed, it ends by itself. */
-async function releaseRestoredSet(run: StoredRun, io: Io): Promise<void> {
-  const { by } = run.origin
-  if (by?.verb !== 'restore' || by.from !== undefined) return
-  await readBackupsQuietly(getRunAddress(run, io.cwd).file, io, ({ store, playbook }) =>
-    releaseAfterResume(store, by.set, playbook.topology, io),
-  ).catch(() => undefined)
-}
-
 function requireCompatibleFlags(args: ResumeArgs): void {
   const findGiven = (...names: readonly (keyof ResumeArgs)[]) => {
     const name = names.find(one => args[one] !== undefined && args[one] !== false)
@@ -219,17 +207,17 @@ async function continueWithEditedPlaybook(
   run: StoredRun,
   io: Io,
 ): Promise<number> {
-  const folderEvidence = readFolderEvidence(run)
-  if (judgeRun(folderEvidence).is === 'finished') return concludeFinishedRun(run, args, io)
-  await requireResumable(run, folderEvidence, io)
+  if (judgeRun(readFolderEvidence(run)).is === 'finished') return concludeFinishedRun(run, args, io)
   requireEditableRun(run, io)
   const assumed = parseAssumptions(args.assume, run)
   // The finished steps count only if no other run has changed the hosts since, and none was reinstalled.
-  const { runtime, sessions } = await connectToContinueRun(run.origin, run.plan, io)
-  const journal = await readHostEvidence(run, { runtime, sessions })
-    .then(hostEvidence => requireResumable(run, hostEvidence, io))
-    .then(() => settleOpenSteps(run, assumed, sessions, io))
-    .finally(() => sessions.closeAll())
+  const journal = await disconnectAfter(
+    await connectToContinueRun(run.origin, run.plan, io),
+    async connection => {
+      await requireResumable(run, { connection, takesEdit: true }, io)
+      return settleOpenSteps(run, assumed, connection.sessions, io)
+    },
+  )
   const { continuation, lines } = await prepareContinuation(run, journal, startAt, io)
   io.err(`${lines.join('\n')}\n`)
   return finishRunWithNewPlan({ ...args, continuation }, run, io)
@@ -261,12 +249,11 @@ function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefi
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
-async function requireResumable(run: StoredRun, evidence: RunEvidence, io: Io): Promise<void> {
-  const state = judgeRun(evidence)
-  if (state.is === 'resumable' || state.is === 'waiting') return
-  await releaseLocksThatWouldBlockNextApply(run, state, io)
-  const stateForAdvice = await judgeRunAfterTryingNewPlan(run, state, evidence, io)
-  throw createRunRefusal(run, state, io, stateForAdvice)
+async function requireResumable(run: StoredRun, question: RunQuestion, io: Io): Promise<void> {
+  const { ofOldPlan, state } = await judgeStoppedRun(run, question, io)
+  if (ofOldPlan.is === 'resumable' || ofOldPlan.is === 'waiting') return
+  await releaseLocksThatWouldBlockNextApply(run, ofOldPlan, io)
+  throw createRunRefusal(run, ofOldPlan, io, state)
 }
 
 async function releaseLocksThatWouldBlockNextApply(run: StoredRun, state: RunState, io: Io): Promise<void> {
@@ -274,11 +261,6 @@ async function releaseLocksThatWouldBlockNextApply(run: StoredRun, state: RunSta
   if (wasPlaybookEdited && !mayHaveStepsStillRunning(run)) await releaseRun(run, 'failed', io)
   const wasReplacedByLocalRun = state.is === 'replaced' && findReplacingRun(run.at) !== undefined
   if (wasReplacedByLocalRun) await releaseRun(run, 'replaced', io)
-}
-
-async function judgeRunAfterTryingNewPlan(run: StoredRun, state: RunState, evidence: RunEvidence, io: Io) {
-  const newPlan = state.is === 'outdated' ? await planRunAgain(run, io) : undefined
-  return judgeRun({ ...readFolderEvidence(run), ...evidence, isNewPlanAccepted: newPlan?.isAccepted })
 }
 
 /** Ends a run that is done: unlocks the hosts that were unreachable at its end, and looks at its result again. */
@@ -290,7 +272,7 @@ async function concludeFinishedRun(run: StoredRun, args: ResumeArgs, io: Io): Pr
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)
   await concludeRun(run, args, io)
   const next = suggestCommandInSummary(origin, plan)
-  if (next !== '' && !args.nesting?.isStage) io.err(`next: ${next}\n`)
+  if (next !== '') io.err(`next: ${next}\n`)
   return exits.ok
 }
 

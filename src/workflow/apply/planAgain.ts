@@ -3,6 +3,10 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { means } from '../../findings/finding.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { findRecipeByName } from '../../procedures/recover/recipes.ts'
+import { machineQuery } from '../../os/facts.ts'
+import type { HostName } from '../../plan/step.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { disconnectAfter, openHostSessions } from '../observe/hostSessions.ts'
 import { openRestore } from '../backups/openRestore.ts'
 import { loadPlaybookToApply, loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { lookAtHosts } from '../observe/look.ts'
@@ -68,5 +72,16 @@ async function loadCommandOfRun(run: StartedRun, io: Io): Promise<[ValidPlaybook
   if (by.verb === 'backup' && !by.trial && playbook.topology.backup)
     return [playbook, buildBackupCommand(playbook, by.set, false)]
   const recipe = by.verb === 'recover' ? findRecipeByName(by.recipe) : undefined
-  return recipe && [playbook, buildRecoverCommand(recipe, playbook.without)]
+  if (!recipe) return undefined
+  // A host that the run has given up may be back, with its data.
+  const lost = await listSilentHosts(playbook, playbook.without, io)
+  return [{ ...playbook, without: lost }, buildRecoverCommand(recipe, lost)]
+}
+
+async function listSilentHosts({ topology, folder }: ValidPlaybook, hosts: readonly HostName[], io: Io) {
+  const connection = await openHostSessions(topology, folder, io, undefined, 'look')
+  const { unreachable } = await disconnectAfter(connection, ({ runtime, sessions }) =>
+    readFactsFromHosts(hosts.map(machineQuery), runtime, sessions),
+  )
+  return hosts.filter(host => unreachable.has(host))
 }

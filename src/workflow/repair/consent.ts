@@ -18,6 +18,7 @@ import type { PlanReport } from '../../views/planReport.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { describeBackupAge } from '../backups/backups.ts'
 import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
+import type { StartedRun } from '../runs/runFolder.ts'
 import type { Stage } from './stages.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 
@@ -42,6 +43,16 @@ export function needsConsentToLoss({ repair, givesUp = [] }: Stage, consent: Con
   return isUnagreedRestore || givesUp.some(host => !consent.givenUp.includes(host))
 }
 
+/** Takes over what was agreed to when a closed recovery began: its lost hosts, and the backup of a whole restore. */
+export function adoptConsentOf({ origin: { by, fetched }, plan }: StartedRun, consent: Consent): void {
+  // A host could have forged the run.
+  if (fetched) return
+  if (by?.verb === 'restore' && !by.only && by.from === undefined && consent.backupNames.length === 0)
+    consent.backupNames.push(by.set)
+  const removesLostHosts = by?.verb === 'recover' && plan.steps.some(step => getEffects(step).givesUp)
+  if (removesLostHosts) consent.givenUp.push(...(plan.without?.hosts ?? []))
+}
+
 interface Stakes {
   /** The backups that the stages restore. */
   readonly sources?: readonly Pick<ListedBackup, 'name' | 'keptAt'>[]
@@ -51,7 +62,7 @@ interface Stakes {
 /**
  * Asks what has to be asked before a stage, and adds the answer to `consent`.
  * @param foreseen the known stages. If nobody can be asked, the refusal names their losses too, so that one repetition is enough.
- * @param report the stage's plan, which has been shown. A stage that winds up a run may have none.
+ * @param report the stage's plan, which has been shown. A stage that closes a run has none.
  */
 export async function requireConsent(
   stage: Stage,

@@ -18,7 +18,7 @@ import { requireRunnable } from '../apply/planAndRun.ts'
 import { choosePlanStream } from '../apply/planRequest.ts'
 import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { type Consent, LossNotAgreed, needsConsentToLoss } from './consent.ts'
+import { adoptConsentOf, type Consent, LossNotAgreed, needsConsentToLoss } from './consent.ts'
 import { SETS_NOT_FETCHED } from '../../findings/restore.ts'
 import { gatherBackups } from '../apply/fetchBackups.ts'
 import {
@@ -41,7 +41,8 @@ import { statusExitCode, reportAssessment } from '../status/statusReport.ts'
 import { concernsFormerMachines } from '../../compile/repair.ts'
 import { type RepairArgs, type StageCommands, runRepairStage, type RepairSituation } from './runStage.ts'
 import { parseGiveUpFlag, listHostsGivenUpEarlier, listMachinesGivenUpByRestore } from './givenUp.ts'
-import { assessCluster, type ClusterAssessment } from '../status/assess.ts'
+import type { StoredRun } from '../runs/runFolder.ts'
+import { type AssessOptions, assessCluster, type ClusterAssessment } from '../status/assess.ts'
 
 const POLL_INTERVAL_MS = 10_000
 /** Time that members get to settle after a stage, such as to elect a leader or to start their tasks. */
@@ -55,6 +56,7 @@ interface RepairProgress {
   /** Also has the stages that were refused. */
   readonly exitCodeByFailedStage: Map<string, number>
   readonly consent: Consent
+  readonly closedRuns: StoredRun[]
   declinedLossError?: LossNotAgreed
   /** The DNS change that a replaced balancer needs. */
   reminder?: string | undefined
@@ -82,7 +84,12 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
     backupNames,
     survivor: args.survivor,
   }
-  const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
+  const progress: RepairProgress = {
+    attemptedStages: new Set(),
+    exitCodeByFailedStage: new Map(),
+    consent,
+    closedRuns: [],
+  }
   const concludeStoppedRestore = watchForStoppedRestore(args, io)
   let mustListRepository = written.topology.backup?.restic !== undefined
   for (;;) {
@@ -115,9 +122,19 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
     if (code === exits.ok && stage.repair.verb === 'backup fetch') mustListRepository = false
     if (code !== exits.ok)
       progress.exitCodeByFailedStage.set(identifyFailedStage(stage, status.assessment), code)
-    status = await pollStatusUntil(isSettled, SETTLE_MS, written, memory, io)
-    // A resumed run gives up the hosts that were agreed to when it began.
-    const dropped = stage.repair.verb === 'windUp' ? listHostsGivenUpEarlier(status) : []
+    const closed = progress.closedRuns.at(-1)
+    const hasJustClosed = closed !== undefined && stage.repair.verb === 'closeRun'
+    if (hasJustClosed) {
+      adoptConsentOf(closed, consent)
+      // The rest of a closed restore comes from the same backup.
+      if (consent.backupNames.length === 1) args = { ...args, namedBackup: consent.backupNames[0] }
+      written = await loadValidPlaybook(args, io)
+    }
+    // What an `apply` has left undone waits for the next one.
+    const mayHaveLeftovers = hasJustClosed && closed.origin.by !== undefined
+    status = await pollStatusUntil(isSettled, SETTLE_MS, written, { memory, mayHaveLeftovers }, io)
+    // A closed run may have given up hosts already.
+    const dropped = hasJustClosed ? listHostsGivenUpEarlier(status) : []
     consent.givenUp.push(
       ...[...dropped, ...listMachinesGivenUpByRestore(status)].filter(
         host => !consent.givenUp.includes(host),
@@ -221,14 +238,20 @@ function readStatusAfterActiveRun(
   io: Io,
 ): Promise<RepairSituation> {
   const timeoutMs = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout') * 1000
-  return pollStatusUntil(({ run }) => run?.state !== 'running', timeoutMs, written, args.memory, io)
+  return pollStatusUntil(
+    ({ run }) => run?.state !== 'running',
+    timeoutMs,
+    written,
+    { memory: args.memory },
+    io,
+  )
 }
 
 async function pollStatusUntil(
   isReady: (assessment: ClusterAssessment) => boolean,
   timeoutMs: number,
   written: ValidPlaybook,
-  memory: AnswerMemory,
+  { memory, ...options }: AssessOptions & { readonly memory: AnswerMemory },
   io: Io,
 ): Promise<RepairSituation> {
   const deadlineMs = io.clock.now() + timeoutMs
@@ -239,7 +262,7 @@ async function pollStatusUntil(
       io,
       async context => {
         const [assessment] = await Promise.all([
-          assessCluster(context, {}),
+          assessCluster(context, options),
           askMachinesOfBackupAhead(context),
         ])
         return {
@@ -297,7 +320,12 @@ async function announceAndRunStage(
   }
   // Only a new look at the cluster can tell whether the rest of a stopped stage is still right.
   const nesting = { insteadOfResume: formatSameRepairCommand(typed), isStage: true, isBrief } as const
-  const args: RepairArgs = { ...(isFirst ? typed : withoutSavedPlan), onPlan, nesting }
+  const args: RepairArgs = {
+    ...(isFirst ? typed : withoutSavedPlan),
+    onPlan,
+    nesting,
+    onClosed: run => progress.closedRuns.push(run),
+  }
   const onEnd = io.simulation?.onStage?.(stage.repair)
   const code = await runRepairStage(stage, status, args, consent, commands, io).catch((error: unknown) => {
     if (error instanceof LossNotAgreed) {
@@ -316,7 +344,7 @@ async function announceAndRunStage(
 
 function concludeDryRun(stage: Stage, report: StatusReport, args: RepairArgs, io: Io): number {
   const { file, output, giveUp, restore: backupNames, out: savedPlanFile } = args
-  const hasStagePrintedPlan = stage.repair.verb !== 'windUp' && !concernsFormerMachines(stage.repair)
+  const hasStagePrintedPlan = stage.repair.verb !== 'closeRun' && !concernsFormerMachines(stage.repair)
   if (output === 'json' && !hasStagePrintedPlan) io.out(renderStatusJson(report))
   const flags = { giveUp, restore: backupNames, survivor: args.survivor, plan: savedPlanFile }
   io.err(`next: ${formatCommand({ verb: 'repair', file, flags })}\n`)

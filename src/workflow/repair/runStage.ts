@@ -1,4 +1,3 @@
-import { resolve } from 'node:path'
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RecordCopies } from '../../diagnosis/record.ts'
@@ -9,14 +8,13 @@ import type { RunArgs } from '../apply/planRequest.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { type Consent, needsConsentToLoss, requireConsent } from './consent.ts'
 import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
+import type { StoredRun } from '../runs/runFolder.ts'
+import { closeRun } from './closeRun.ts'
 import { converge } from './converge.ts'
 import { listForeseenStages, type Stage } from './stages.ts'
-import { connectToPlaybookHosts, loadOrFetchRun } from '../runs/fetchRun.ts'
-import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { giveUpReplacedMachines, stopReturnedMachines } from './formerMachines.ts'
 import { runRecipe } from './runRecipe.ts'
-import { disconnectAfter } from '../observe/hostSessions.ts'
 import type { ClusterAssessment } from '../status/assess.ts'
 
 export interface RepairArgs extends RunArgs {
@@ -30,6 +28,7 @@ export interface RepairArgs extends RunArgs {
   readonly out?: string
   readonly plan?: string
   readonly approvalsFrom?: string
+  readonly onClosed?: (run: StoredRun) => void
 }
 
 /** The cluster as `status` sees it, with the baseline toward which it is repaired. */
@@ -52,9 +51,6 @@ export interface StageCommands {
     RepairArgs & { readonly set: string; readonly volume?: string; readonly yesName: string }
   >
   readonly fetchBackups: Command<RepairArgs>
-  readonly resume: Command<
-    RepairArgs & { readonly run: string; readonly fromHost?: string; readonly replan: boolean }
-  >
   readonly abandon: Command<Pick<RepairArgs, 'runsDir' | 'yes' | 'nesting'> & { readonly run: string }>
 }
 
@@ -105,21 +101,6 @@ export async function runRepairStage(
   await ask()
   if (repair.verb === 'replace') return giveUpReplacedMachines(status, args, io)
   if (repair.verb === 'stopReturned') return stopReturnedMachines(status, args, io)
-  if (repair.verb !== 'windUp') return exits.ok
-  const { verb, subject: runId, flags: { fromHost, replan } = {} } = repair.command
-  const selector = runId === undefined ? { run: args.file, fromHost: String(fromHost) } : { run: runId }
-  // The commands of a run that comes from a host are confirmed, as by `resume`.
-  const yes = args.yes || runId !== undefined
-  if (verb === 'resume')
-    return commands.resume({ ...stageArgs, ...selector, replan: replan === true, yes }, io)
-  const stored = await loadOrFetchRun(verb, selector, resolve(io.cwd, args.runsDir), io)
-  await disconnectAfter(await connectToPlaybookHosts(args.file, io), ({ sessions }) =>
-    requireNoRunningCommands(stored, sessions, { announceWait: io.err }),
-  )
-  const code = await commands.abandon(
-    { run: stored.at.id, runsDir: args.runsDir, yes: true, nesting: args.nesting },
-    { ...io, out: io.err },
-  )
-  // A silent host stays locked, and the others are free for the next stage.
-  return code === exits.unreachable ? exits.ok : code
+  if (repair.verb === 'closeRun') args.onClosed?.(await closeRun(repair, silentHosts, args, commands, io))
+  return exits.ok
 }

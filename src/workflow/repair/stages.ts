@@ -13,34 +13,15 @@ export const MAX_REPAIR_STAGES = 12
 
 /** Lists the stages that would be accepted now, most urgent first. */
 export function listRepairStages(assessment: ClusterAssessment): readonly Stage[] {
-  const automaticRepairs = assessment.advice.flatMap(({ repair, ...advice }) =>
+  return assessment.advice.flatMap(({ repair, ...advice }) =>
     repair !== undefined && isAutomaticRepair(repair) ? { ...advice, repair } : [],
   )
-  return automaticRepairs.length > 0 ? automaticRepairs : planToCloseInterruptedApply(assessment)
 }
 
 /** Lists the first stage, and the later ones that cost a host or data. Other recipes mostly have nothing left to do by then. */
 export function listForeseenStages(assessment: ClusterAssessment): readonly Stage[] {
   const isCostly = ({ repair, givesUp }: Stage): boolean => repair.verb !== 'recover' || givesUp !== undefined
   return listRepairStages(assessment).filter((stage, i) => i === 0 || isCostly(stage))
-}
-
-/** Abandons an unfinished `apply`, whose rest may change healthy members. */
-function planToCloseInterruptedApply({ run, advice }: ClusterAssessment): readonly Stage[] {
-  const resumeApply = findAdviceToResumeApply(advice)
-  if (!run || !resumeApply) return []
-  const hasNoStepsLeft = run.state === 'finished'
-  if (hasNoStepsLeft) return [{ say: `let run ${run.id} release its hosts`, repair: resumeApply }]
-  const abandonInsteadOfResume = { ...resumeApply, command: { ...resumeApply.command, verb: 'abandon' } }
-  const explanation = `abandon run ${run.id}, an apply. Nothing is undone, and the rest of its changes waits for the next apply`
-  return [{ say: explanation, repair: abandonInsteadOfResume }]
-}
-
-function findAdviceToResumeApply(mostUrgentFirst: readonly Advice[]) {
-  const repair = mostUrgentFirst[0]?.repair
-  return repair?.verb === 'windUp' && repair.by === 'apply' && repair.command.verb === 'resume'
-    ? repair
-    : undefined
 }
 
 /** Identifies a stage together with the state that called for it. If both come again, the stage has changed nothing. */

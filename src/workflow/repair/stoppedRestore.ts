@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { concludeRun } from '../runs/conclude.ts'
+import { concludeRun, releaseRestoredSet } from '../runs/conclude.ts'
 import { replayJournal } from '../runs/openCommands.ts'
 import { listRunIds, loadRun, type StoredRun } from '../runs/runFolder.ts'
 
@@ -20,9 +20,13 @@ export function watchForStoppedRestore(args: RunsOfPlaybook, io: Io): () => Prom
     by?.verb === 'restore' && !by.only && by.from === undefined && playbook === resolve(io.cwd, args.file)
   return async () => {
     const ids = listIds().filter(id => !earlierIds.includes(id))
-    const restore = ids.flatMap(id => ifReadable(() => loadRun(runsDir, id)) ?? []).findLast(isWholeRestore)
-    if (!restore || replayJournal(restore).outcome === 'done') return
-    await concludeRun(restore, { nesting: { isStage: true } }, io)
+    const runs = ids.flatMap(id => ifReadable(() => loadRun(runsDir, id)) ?? [])
+    const stopped = runs.filter(
+      run => run.origin.playbook === resolve(io.cwd, args.file) && replayJournal(run).outcome !== 'done',
+    )
+    const restore = runs.findLast(isWholeRestore)
+    if (restore && stopped.includes(restore)) await concludeRun(restore, { nesting: { isStage: true } }, io)
+    for (const run of stopped) await releaseRestoredSet(run, io)
   }
 }
 

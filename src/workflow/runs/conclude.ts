@@ -193,3 +193,14 @@ export async function concludeFailedRun(
 
 const namePlaybook = ({ named, playbook }: RunOrigin, { cwd }: Io): string =>
   resolve(cwd, named) === playbook ? named : playbook
+
+/** A stopped restore has kept its set from being pruned. If the note cannot be removed, it ends by itself. */
+export async function releaseRestoredSet(run: StartedRun, io: Io): Promise<void> {
+  const { by } = run.origin
+  if (by?.verb !== 'restore' || by.from !== undefined) return
+  const { readBackupsQuietly } = await import('../backups/backups.ts')
+  const { releaseAfterResume } = await import('../backups/inUse.ts')
+  await readBackupsQuietly(namePlaybook(run.origin, io), io, ({ store, playbook }) =>
+    releaseAfterResume(store, by.set, playbook.topology, io),
+  ).catch(() => undefined)
+}

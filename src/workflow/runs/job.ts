@@ -33,6 +33,8 @@ export interface JournaledRun {
   readonly parallel: number
   /** Sends steps to a host one at a time instead of in batches. */
   readonly oneByOne?: boolean
+  /** True if a repair closes the run. Only its cleanups run then, and no summary is printed. */
+  readonly onlyCleansUp?: true
   /** Commands to suggest after the run: `done` on success, `resume` otherwise. */
   readonly next: {
     readonly done: string | (() => Promise<string>)

@@ -124,11 +124,11 @@ export function createFreezeExemption(run: Pick<LockOptions, 'despiteFreeze' | '
     run.despiteFreeze !== undefined || (run.backup === true && freeze.allows?.includes('backup') === true)
 }
 
-export function listLocksInSnapshot(snapshot: LeaseSnapshot | undefined): readonly HostLease[] {
-  return [...(snapshot?.leases ?? [])]
-    .map(([host, status]) => deriveLeaseStateFromStatus(host, status))
-    .filter(({ state }) => state !== 'free')
-}
+export const listLeasesInSnapshot = (snapshot: LeaseSnapshot | undefined): readonly HostLease[] =>
+  [...(snapshot?.leases ?? [])].map(([host, status]) => deriveLeaseStateFromStatus(host, status))
+
+export const listLocksInSnapshot = (snapshot: LeaseSnapshot | undefined): readonly HostLease[] =>
+  listLeasesInSnapshot(snapshot).filter(({ state }) => state !== 'free')
 
 /**
  * Lists the playbook's runs whose lock is left only on hosts that have lost their role. Such a host was away when its run

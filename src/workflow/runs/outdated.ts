@@ -3,7 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
-import type { NewPlan, UnfinishedWork } from '../../diagnosis/restOfRun.ts'
+import type { NewPlan } from '../../diagnosis/restOfRun.ts'
 import type { RunAddress } from '../../diagnosis/run.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
@@ -22,7 +22,6 @@ import type { RunReport } from '../../views/summary.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import {
-  getUnfinishedWork,
   mayHaveStepsStillRunning,
   listFinishedChanges,
   listFailedMeasurements,
@@ -110,12 +109,9 @@ export type TryNewPlan = (run: StartedRun) => Promise<PlanTrial>
 
 /**
  * Returns the verdict on the cluster and the remedy for it, as lines; undefined if there is no better advice than the run's own.
- * @param rest the run's unfinished steps, if a resume is the alternative
+ * @param mayResume true if a resume is the alternative
  */
-export type ConsultRemedies = (
-  run: StartedRun,
-  rest?: UnfinishedWork,
-) => Promise<readonly string[] | undefined>
+export type ConsultRemedies = (run: StartedRun, mayResume?: true) => Promise<readonly string[] | undefined>
 
 export function describeEdit({ origin, at }: StartedRun): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`
@@ -271,7 +267,7 @@ export function createFailedRunAdviser(
     if (suggestedVerb === 'status') return adviseAsStatusWould?.(startedRun)
     if (suggestedVerb !== 'resume') return undefined
     const mayResumeLackQuorum = Object.values(quorums).some(({ spare }) => spare < 0)
-    if (mayResumeLackQuorum) return adviseAsStatusWould?.(startedRun, getUnfinishedWork(startedRun, run))
+    if (mayResumeLackQuorum) return adviseAsStatusWould?.(startedRun, true)
     return adviseIfVolumeRestoreFailed(startedRun, report)
   }
 }

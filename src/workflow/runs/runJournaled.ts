@@ -110,6 +110,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
         past: past?.events ?? [],
         observed: job.observed,
         width: job.parallel,
+        onlyCleansUp: job.onlyCleansUp,
         ...(job.oneByOne && { oneByOne: true }),
         ...(job.continued && { continued: job.continued }),
         emit,
@@ -136,6 +137,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   if (displayError !== undefined)
     io.err(`progress could not be shown: ${stripVTControlCharacters(displayError)}\n`)
   const code = chooseExitCode(job, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
+  if (job.onlyCleansUp) return code
   // The journal records a cancelled wait or prompt as a failure, but to the operator the run has only stopped.
   const wasStopped = run.outcome === 'failed' && code === exitCodeOfRun('stopped', interrupt.stoppedBy())
   await printSummary(
@@ -314,7 +316,7 @@ async function printSummary(
     )
   else print(renderRunSummary(summary, style))
   const runArgument = formatRunArgument(at, io.cwd)
-  if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, runArgument))
+  if (run.outcome === 'in-doubt' && !nesting.isStage) io.err(formatInDoubtAdvice(run, runArgument))
   const hasDiverged = [...run.steps.values()].some(step => step.failure?.why === 'diverged')
   if (!remedy && report.next === job.next.resume && hasDiverged)
     io.err(`or, to make a new plan from the current state: runbook resume ${runArgument} --replan\n`)

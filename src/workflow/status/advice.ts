@@ -39,6 +39,7 @@ export interface AdviceContext extends StatusContext {
   /** True if clients are served and all members are well. */
   readonly isHealthy: boolean
   readonly isNothingInstalled: boolean
+  readonly mayHaveLeftovers?: boolean
 }
 
 export interface ClusterAdvice {
@@ -130,7 +131,8 @@ const isApplyOrConverge = (repair: Repair | undefined): boolean =>
 
 /** Returns a function that plans each repair once. It finds no work for `apply` while an edit waits, nor for a repair of what is well. */
 function createCachedRepairForecaster(context: AdviceContext) {
-  const { isHealthy, isNothingInstalled, diagnosis } = context
+  const { isNothingInstalled, diagnosis } = context
+  const isHealthy = context.isHealthy && !context.mayHaveLeftovers
   const hasPendingEdit = diagnosis.edit !== undefined
   const forecasts = new Map<string, Promise<RepairForecast>>()
   return (repair: Repair): Promise<RepairForecast> => {

@@ -1,9 +1,8 @@
 import { listDataOfNewestBackup } from '../../diagnosis/backupFreshness.ts'
-import type { RunEvidence } from '../../diagnosis/run.ts'
 import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verdict.ts'
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { getMachineState, type MachineReport, type StatusReport } from '../../views/status.ts'
-import { type AdviceContext, adviseOnCluster } from './advice.ts'
+import { type AdviceContext, adviseOnCluster, type ClusterAdvice } from './advice.ts'
 import type { StatusContext } from './observeCluster.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
 import { readRunState } from './unfinishedRun.ts'
@@ -16,6 +15,8 @@ export type ClusterAssessment = MachineReport &
 export interface AssessOptions {
   /** The run that asks. It is about to release its hosts, so its locks are no obstacle. */
   readonly ownRun?: string
+  /** True if a repair has just closed a run that may have left a working member out of service, as in a balancer's pool. */
+  readonly mayHaveLeftovers?: boolean
 }
 
 /** Judges whether clients are served and their data is there, and chooses the ways back. */
@@ -44,7 +45,7 @@ export async function assessCluster(
   // Members that have all lost their disks are still listed in their storage.
   const isNothingInstalled =
     machineState === 'absent' && isRegistryYetToBeInstalled(diagnosis.groups.registry)
-  const adviceContext = { ...context, isServed, isHealthy, isNothingInstalled }
+  const adviceContext = { ...context, isServed, isHealthy, isNothingInstalled, ...options }
   const runOrClusterAdvice = await adviseOnRunOrCluster(adviceContext, machines, options)
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
   const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
@@ -59,19 +60,13 @@ async function adviseOnRunOrCluster(
   { ownRun }: AssessOptions,
 ): Promise<Pick<StatusReport, 'advice' | 'run' | 'recipes' | 'refusals'>> {
   const errors = machines.findings.filter(({ severity }) => severity === 'error')
-  const isRecoveryDue = async ({ isDispensable }: RunEvidence): Promise<boolean> => {
-    const isDown = listEndpoints(context.playbook.topology).some(
-      endpoint => judgeEndpoint(endpoint, context.facts).refused,
-    )
-    if (isDispensable && isDown) return (await adviseOnCluster(context, errors)).repairs.length > 0
-    if (getMachineState(machines) !== 'lost') return false
-    return (await adviseOnCluster(context, errors)).repairs.some(({ verb }) => verb === 'recover')
-  }
-  const adviseWithoutRun = async () => (await adviseOnCluster(context, errors)).advice
-  const runContext = { ...context, ...context.connection, isRecoveryDue, adviseWithoutRun }
-  const run = await readRunState(runContext, context.io)
+  let adviceOnCluster: Promise<ClusterAdvice> | undefined
+  const adviseOnce = () => (adviceOnCluster ??= adviseOnCluster(context, errors))
+  const adviseWithoutRun = async () => (await adviseOnce()).advice
+  const isLost = getMachineState(machines) === 'lost'
+  const run = await readRunState({ ...context, ...context.connection, isLost, adviseWithoutRun }, context.io)
   if (run && run.report.id !== ownRun) return { run: run.report, advice: run.advice }
-  const { advice, recipes, refusals } = await adviseOnCluster(context, errors)
+  const { advice, recipes, refusals } = await adviseOnce()
   const furtherRefusals = refusals.filter(({ code }) => !errors.some(error => error.code === code))
   return {
     advice,

@@ -1,26 +1,28 @@
+import { dirname } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { explainWhyRunShouldNotResume } from '../../diagnosis/restOfRun.ts'
 import { type ConsultRemedies, getRunAddress, isRunOfCopy } from '../runs/outdated.ts'
+import { loadRun } from '../runs/runFolder.ts'
 import { loadValidPlaybook } from '../observe/load.ts'
 
 /** Looks at the cluster as `status` does, and words the end of a failed run with its remedies. */
 export function createRemedyConsultant(io: Io): ConsultRemedies {
-  return async (run, rest) => {
+  return async (run, mayResume) => {
     if (isRunOfCopy(run)) return undefined
     const quiet = { ...io, err: () => undefined }
     const { file } = getRunAddress(run, io.cwd)
     const consult = async () => {
       // Only a failed run needs these.
       const { inspectCluster } = await import('./observeCluster.ts')
-      const { planRunAgain } = await import('../apply/planAgain.ts')
+      const { judgeStoppedRun } = await import('../runs/judgeStoppedRun.ts')
       const { reportStatus } = await import('./statusReport.ts')
       const { renderShortStatus } = await import('../../views/statusScreen.ts')
       return inspectCluster(await loadValidPlaybook(file, quiet), quiet, async context => {
-        if (rest) {
-          const { newPlan } = await planRunAgain(run, io)
-          if (explainWhyRunShouldNotResume(rest, newPlan, context.diagnosis) === undefined) return undefined
+        if (mayResume) {
+          const stored = loadRun(dirname(run.at.folder), run.at.id)
+          const { state } = await judgeStoppedRun(stored, { cluster: context }, quiet)
+          if (state.is === 'resumable' || state.is === 'waiting') return undefined
         }
         const report = await reportStatus(context, { ownRun: run.at.id })
         // The same plan would only fail again.

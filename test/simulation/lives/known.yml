@@ -23,13 +23,13 @@ no restore is advised while former members have the images:
   - status RB1057; never status RB1057 next:restore
 no restore is resumed on a host that was rebuilt:
   - 'registry-ha: pause-uploads; lose-storage; replace-disk r1; next-run host-dies 7 1; follow-advice; replace-disk r1'
-  - restore 17; resume --replan 0 restore.images
+  - restore 17; abandon 0; restore 0 restore.images; never resume
 the newest backup is restored, whatever port it was made at:
   - 'registry-ha: days-pass 40; set loadBalancer.registry.port 8443; follow-advice; set loadBalancer.registry.port 443; pause-uploads; lose-storage'
   - backup create 0; restore 0 restore.images
-a restore that is no longer needed is wound up:
+a restore that is no longer needed is closed:
   - 'registry-ha: lose-all-hosts; next-run host-dies 20 0; set registry.hosts ["r3","r4"]; follow-advice; replace-disk r4'
-  - restore 17; resume --replan 0
+  - restore 17; abandon 0; repair 0
 a rebuilt member does not serve an empty storage while the others are off:
   - 'registry-ha: power-off r1; power-off r2; replace-disk r3; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
   - status RB1057; never RB1057 registry.member
@@ -58,7 +58,7 @@ a restore is not refused for the vote of a manager that it demotes:
   - 'dtr-ha: own-steps 1; apply; replace-disk m2; next-run ctrl-c 5 6; reset'
   - restore 0 ucp.demote restore.dtr; never restore 15
 a backup reaches a replica on the port that it has now:
-  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create'
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; next-run killed 6 6; stop-replica d1; backup create; resume'
   - resume 0 backup.dtr@d2; dtr.reconfigure@d2:ports
 a change of ports is not resumed while its replica is stopped:
   - 'dtr-ha: next-run hangs 0 0; set dtr.replicas.1.httpsPort 4443; apply; stop-replica d2'
@@ -119,7 +119,7 @@ the plan shows that a rebuilt node gets its labels again:
   - apply 0 swarm.join@w1 swarm.node@w1
 a failed run of an edited playbook releases the host that was down:
   - 'swarm-ha: next-run host-dies 2 7; stop m2 docker; follow-advice; set backup.keep 1'
-  - converge 15; resume 0; never lock break
+  - converge 15; abandon 0; never lock break
 no backup is planned while the engines are stopped:
   - 'dtr-ha: stop-engines; backup create'
   - backup create 12 RB0539
@@ -256,7 +256,7 @@ a failed restore onto a newer engine can be resumed:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; lose-all-hosts; next-run fails 22 0; restore; resume; replace-disk w1'
   - restore 15 RB0543; resume 0
 a replaced run frees the hosts that its successor does not use:
-  - 'swarm-ha: set swarm.managers ["m1","m2","m3","m4","m5"]; apply; next-run killed 5 1; backup create; power-cut; set swarm.managers ["m1","m2","m3"]; replace-disk w1'
+  - 'swarm-ha: set swarm.managers ["m1","m2","m3","m4","m5"]; apply; next-run killed 5 1; backup create; set swarm.managers ["m1","m2","m3"]; resume --replan'
   - backup create 137; resume --replan 0; never lock break
 an interrupted start is planned anew after a manager was rebuilt:
   - 'swarm-ha: set swarm.autolock true; apply; stop-engines; next-run host-dies 5 0; apply; replace-disk m1'
@@ -322,7 +322,7 @@ a resume without a host does not hide that the storage was wiped:
   - 'registry-ha: power-off r1; next-run host-dies 11 0; rotate ALICE_PASSWORD; apply --without r1; pause-uploads; lose-storage'
   - apply --without 17; restore 0 restore.images; never resume 0
 a new plan for a backup does not overwrite the set that is complete:
-  - 'dtr-ha: next-run killed 17 0; backup create; replace-disk m1'
+  - 'dtr-ha: next-run killed 17 0; backup create; replace-disk m1; resume --replan'
   - backup create 137 backup.dtr; resume --replan
 a locked apply advises fetching a run that began on another machine:
   - 'registry-ha: replace-disk r3; set registry.hosts ["r1","r2"]; follow-advice; storage-full; next-run controller-lost 1 0; set registry.uid 5001; apply; apply; follow-advice'
@@ -357,9 +357,9 @@ a backup that is newer than the managers which are left is restored beside them:
 DTR trusts UCP again after a restore has brought back an older CA:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; replace-disk m1; replace-disk m2; replace-disk m3; stop-replica d2'
   - restore restore.ucp; dtr.login
-a resumed join puts its replica back into NGINX:
+a repair puts the replica of a killed join back into NGINX:
   - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run killed 20 0; replace-disk d3; follow-advice'
-  - converge 137 dtr.join@d3; resume 0 dtr.putBack@d3
+  - abandon 0; converge 0 loadBalancer.configure@lb1
 a stopped manager that has left the playbook is started for an upgrade:
   - 'swarm-ha: set swarm.managers ["m2","m3","m4"]; apply; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; stop m1 docker'
   - apply 0 docker.engine@m1 docker.upgrade@m2
@@ -472,7 +472,7 @@ a rebuilt DTR host gets its NFS client when it rejoins with a manager:
   - 'dtr-ha: power-off m3; follow-advice; replace-disk d1; set dtr.replicas.1.httpsPort 4443'
   - recover site-rejoin 0 storage.client@d1; never recover storage-loss
 a run that is rolled back after a failure is not offered for a resume:
-  - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; replace-disk lb1; power-on r2; delete-file r3 /etc/systemd/system/docker-registry.service; own-steps 1'
+  - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; power-on r2; delete-file r3 /etc/systemd/system/docker-registry.service; resume'
   - resume 15 undo:registry.close; never resume 13
 an upgrade is not resumed on a swarm whose engines were stopped since:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 25 0; apply; stop-engines'
@@ -589,7 +589,7 @@ a site that was given up stays off when the rest is started:
   - 'dtr-ha: power-off m1; power-off m2; power-off d1; power-off d2; follow-advice; power-on m1; power-on m2; power-on d1; power-on d2; stop-engines'
   - status RB1127; converge 0 docker.engine@m3; recover site-rejoin 0 docker.engine@d1 ucp.rejoin@m1; never apply docker.engine@d1; never converge docker.engine@d1
 a resumed collect that fails is undone on the other members:
-  - 'registry-ha: next-run killed 3 0; collect; next-run fails 20 0; follow-advice'
+  - 'registry-ha: next-run killed 3 0; collect; next-run fails 20 0; resume'
   - resume 16 registry.close@r3 undo:registry.close@r1
 an undo that keeps failing is given up:
   - 'registry-ha: set registry.users.bob "env:BOB_PASSWORD"; set registry.uid 5000; follow-advice; next-run host-dies 8 6; set registry.version "2.8"; set registry.users.bob null; stop r3 docker-registry; delete-file r2 /etc/systemd/system/docker-registry.service; collect'
@@ -670,7 +670,7 @@ a backup is planned although the first manager is wiped, and a volume lies on an
   - 'volumes: set swarm.workers ["w2","w3"]; apply; replace-disk m1; backup create'
   - backup create 12 RB0868
 a stop in doubt is repeated without a long wait:
-  - 'volumes: next-run hangs 2 0; restore --volume store_uploads; stop w2 docker'
+  - 'volumes: next-run hangs 2 0; restore --volume store_uploads; resume'
   - restore 17 volume.stop; resume volume.stop
 the record of a volume outlives its stack, and a stopped node that has left the playbook:
   - 'volumes: remove-stack; set swarm.workers ["w2","w3"]; stop w1 docker; set stacks.store.variables.ORDERS_ON "node.hostname == w2"'
@@ -768,9 +768,9 @@ the copy that a move has left behind is used again when the moved volume is lost
 a volume comes back from a set that is marked only for another one:
   - 'volumes: days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_orders'
   - restore --volume store_orders 0
-a backup that began before a volume was lost is planned anew:
+a backup that began before a volume was lost is not finished:
   - 'volumes: days-pass 1; next-run killed 1 0; backup create; delete-volume w2 store_uploads'
-  - resume --replan; restore 0 volume.restore@w2
+  - abandon 0; restore 0 volume.restore@w2; never resume
 the images that were pushed after a loss come back from the marked set:
   - 'registry-ha: lose-storage; days-pass 1; backup create; lose-storage'
   - restore 0 restore.images; restore 0 restore.images
@@ -856,7 +856,7 @@ a lost volume comes back into a swarm that was made anew:
   - 'volumes: reset; apply; replace-disk w2'
   - restore 0 volume.restore@w2; never RB0534
 a resumed restore advises the images of a later marked set:
-  - 'registry-ha: lose-storage; days-pass 1; backup create; lose-storage; next-run killed 9 0; follow-advice'
+  - 'registry-ha: lose-storage; days-pass 1; backup create; lose-storage; next-run killed 9 0; repair; resume'
   - restore 137; resume 0; never resume --replan; restore 0 restore.images
 no constraint is deployed that takes a database off its volume and gives it no node:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.hostname == w4"; apply'
@@ -889,7 +889,7 @@ collect notes the loss of a wiped export although the playbook names another:
   - 'registry-ha: lose-storage; days-pass 1; set storage.url "nfs://198.51.100.41/export/registry"; collect'
   - collect 15 RB1122
 the peers are asked right before a member's restart:
-  - 'service: replace-disk w1; set vars.server "1.pool.example.org"; next-run host-dies 12 0; follow-advice'
+  - 'service: replace-disk w1; set vars.server "1.pool.example.org"; next-run host-dies 12 0; repair; power-on w1; resume'
   - converge step.service@w1:time-service; resume 0
 status asks for a former storage that was away during the restore:
   - 'registry-ha: lose-all-hosts; storage-down; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
@@ -1081,7 +1081,7 @@ the older of two dropped replicas stays off once the kept one is lost:
   - 'dtr-ha: power-off d1; days-pass 1; power-off d3; follow-advice; power-on d1; power-on d3; wipe-replica d2; stop d1 docker'
   - status RB1127; recover dtr-majority-loss 0 dtr.repair@d3; never apply docker.engine@d1; never converge docker.engine@d1
 a resume only waits for a manager that has taken its key:
-  - 'swarm-ha: set swarm.autolock true; apply; power-off m3; follow-advice; power-cut; next-run hangs 0 8; follow-advice'
+  - 'swarm-ha: set swarm.autolock true; apply; power-off m3; follow-advice; power-cut; next-run hangs 0 8; repair; resume'
   - recover swarm-locked 17; resume 15 docker.unlock@m1; recover site-rejoin 0 swarm.rejoin@m3; never resume docker.unlock@m3
 a resumed prune leaves a secret that was rotated meanwhile:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; rotate SHOP_API_TOKEN; apply; replace-disk w2; next-run controller-lost 1 2; apply --prune; rotate SHOP_API_TOKEN'
@@ -1105,7 +1105,7 @@ a change of the balancer program does not cut clients off for a wiped replica:
   - 'dtr-ha: set loadBalancer.kind "nginx"; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; replace-disk d3; recover lb-loss'
   - recover lb-loss 12 RB0862
 the repair of a balancer does not wait for a member that is down:
-  - 'registry-ha: stop r2 docker-registry; replace-disk lb1; next-run killed 5 1; recover lb-loss; follow-advice'
+  - 'registry-ha: stop r2 docker-registry; replace-disk lb1; next-run killed 5 1; recover lb-loss; resume'
   - resume 0 loadBalancer.address@lb1; never resume 15
 a balancer enables a drained member before it drops the last one that serves:
   - 'registry-ha: set registry.hosts ["r1","r2"]; drain-by-hand r1; replace-disk r2; next-run fails 4 2; apply; recover lb-loss'
@@ -1174,13 +1174,13 @@ a plan that moves a replica's port and UCP's shows that logins return to the bal
   - 'dtr-ha: set loadBalancer.ucp.port 9443; set dtr.replicas.1.httpsPort 4443; apply'
   - apply 0 dtr.reconfigure@d2:ports dtr.balanceLogins
 a member that was silent while the secret changed is drained until it is repaired:
-  - 'registry-ha: rotate REGISTRY_SECRET; power-off r3; replace-disk r1; drain-by-hand r2; next-run host-dies 2 6; follow-advice'
-  - resume 0 registry.member@r1; converge 0 registry.member@r3
+  - 'registry-ha: rotate REGISTRY_SECRET; power-off r3; replace-disk r1; drain-by-hand r2; follow-advice'
+  - converge 0 registry.member@r1; converge 0 registry.member@r3
 a rollback may fail after it has removed a new stack:
   - 'dtr-ha: set storage.options "rw,nfsvers=4.1,lookupcache=positive"; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply --prune; stop lb1 haproxy; rollback'
   - rollback 15 undo:stack.deploy; converge 0 stack.deploy
 a restore's join of a surviving worker can be repeated after it has left:
-  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set swarm.managers ["m1"]; apply; backup create; apply --prune; set swarm.workers ["w1","w2","w3"]; apply; replace-disk m1; delete-volume w1 store_orders; reschedule w1 store_uploads; reset; next-run hangs 10 3; follow-advice; stop w1 docker'
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; set swarm.managers ["m1"]; apply; backup create; apply --prune; set swarm.workers ["w1","w2","w3"]; apply; replace-disk m1; delete-volume w1 store_orders; reschedule w1 store_uploads; reset; next-run hangs 10 3; repair; resume; stop w1 docker'
   - restore 17 swarm.join@w3; resume 0 swarm.join@w3
 the drill of a balancer's loss fails if a former balancer hides the fault:
   - 'dtr-ha: set loadBalancer.hosts ["lb2"]; follow-advice; drill lb-loss'
@@ -1309,7 +1309,7 @@ a backup takes the old members, while an edit replaces all but one balancer:
   - 'registry-ha: set registry.hosts ["r4"]; set loadBalancer.hosts ["lb2","lb3"]; days-pass 2; backup create'
   - backup create 0 RB1280 backup.images@r1; never RB0537
 a stage without a plan names the playbook when the hosts are locked:
-  - 'swarm-ha: successor m2 m6; stop-engines; next-run second-operator 0 0; repair'
+  - 'swarm-ha: successor w2 w6; next-run second-operator 0 0; repair'
   - replace 14
 images are restored before the marker of a replaced member is deleted:
   - 'registry-ha: backup create; lose-storage; apply --prune; successor r1 r7; replace-disk r2'
@@ -1337,7 +1337,7 @@ a backup takes the old managers, while an edit replaces them all:
   - backup create 0 RB1280 backup.swarm@m3; never RB0537
 a restore that has skipped the images does not rule out its set:
   - 'registry-ha: backup create; lose-storage; set registry.hosts ["r1","r2"]; apply --prune; replace-disk r1; backup create; replace-disk r2; successor lb1 lb1; next-run controller-lost 22 1; follow-advice'
-  - resume 15; restore 0 restore.images@r1
+  - abandon 0; restore 0 restore.images@r1
 status advises the images of a later marked set after an interrupted restore:
   - 'registry-ha: lose-storage; backup create; lose-storage; replace-disk r2; replace-disk r3; next-run ctrl-c 23 0; follow-advice'
   - restore 130 restore.images@r1; status 18 next:restore; restore 0 restore.images@r1
@@ -1386,12 +1386,12 @@ a manager's successor is set up while an upgrade and a removal wait:
 a stopped node is started before a killed release goes on:
   - 'volumes: set stacks.store.variables.TAG "17"; next-run killed 5 0; apply; stop w2 docker; power-off w3; follow-advice'
   - power-cut 0 docker.engine@w2; never resume 15
-a restore that was resumed does not keep its set from being pruned:
+a restore that a repair has finished does not keep its set from being pruned:
   - 'volumes: lose-all-hosts; next-run hangs 0 8; follow-advice; backup create; backup create; backup create'
-  - resume 0 restore.swarm@m3
-a repair that resumes the removal of a manager ends with 0:
+  - abandon 0; restore 0 restore.swarm@m3
+a repair that finishes the removal of a manager ends with 0:
   - 'swarm-ha: power-off m1; next-run hangs 0 0; follow-advice'
-  - resume 0; repair 0; never repair 11
+  - abandon 0; recover swarm-manager-loss 0 swarm.strike; repair 0; never repair 11
 no new DTR is advised while a silent host may have the last replica:
   - 'dtr-ha: replace-disk d1; power-off d2; successor d3 d8; follow-advice'
   - dtr-majority-loss 0 dtr.repair@d2; never apply --without
@@ -1404,3 +1404,18 @@ no apply is advised for a former member while a host is unreachable:
 a repair comes before the apply that stops a former member:
   - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; abandon r2 r7; follow-advice; power-on r2; stop r1 docker-registry; unlist r3'
   - apply 0 registry.remove@r3; never apply 12
+a repair does not finish a killed rebuild once the replicas are back:
+  - 'dtr-ha: power-off d2; power-off d3; next-run killed 1 0; repair; power-cut; follow-advice'
+  - abandon 0; never resume
+a resume does not drop the replicas that are back:
+  - 'dtr-ha: power-off d2; power-off d3; next-run killed 1 0; repair; power-cut; power-on d2; power-on d3; resume'
+  - resume 13
+a killed rebuild does not wait for a storage that is down:
+  - 'dtr-ha: replace-disk d1; replace-disk d2; next-run killed 1 0; repair; storage-down; follow-advice'
+  - abandon 0; never resume
+a killed restore does not wait for a storage that is down:
+  - 'registry-ha: lose-storage; next-run killed 6 0; repair; storage-down; follow-advice'
+  - abandon 0; never resume
+a repair finishes the cleanup of a killed backup:
+  - 'volumes: set stacks.store.volumes.uploads.stop true; next-run killed 12 0; backup create; follow-advice'
+  - abandon 0 volume.start; never resume

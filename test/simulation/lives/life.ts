@@ -126,7 +126,7 @@ export async function playEvent(terminal: Terminal, event: string): Promise<void
   if (name === 'follow-advice') await attend(terminal)
   else if (['apply', 'backup', 'collect', 'recover', 'repair', 'reset', 'restore'].includes(name))
     await typeCommand(terminal, `runbook ${event} ${fileOf(site)}`)
-  else if (name === 'rollback' || name === 'resume') await terminal.type(`runbook ${name}`)
+  else if (name === 'rollback' || name === 'resume') await terminal.type(`runbook ${event}`)
   else if (name === 'drill') await runDrill(terminal, first)
   else if (name === 'retire') await retire(terminal, first, second)
   else if (name === 'pause-uploads') witness.traffic.isPaused = true

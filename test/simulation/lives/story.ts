@@ -16,13 +16,8 @@ export function findCommand(command: string): string {
 export function nameStage(repair: Repair): string {
   if (repair.verb === 'recover') return `recover ${repair.recipe}`
   if (repair.verb === 'restore' && repair.volumes) return `restore --volume ${repair.volumes.join()}`
-  if (repair.verb !== 'windUp') return repair.verb
-  const { verb, flags = {} } = repair.command
-  return [
-    verb,
-    ...(flags['fromHost'] ? ['--from-host'] : []),
-    ...(flags['replan'] && verb === 'resume' ? ['--replan'] : []),
-  ].join(' ')
+  if (repair.verb !== 'closeRun') return repair.verb
+  return repair.fromHost ? 'abandon --from-host' : 'abandon'
 }
 
 /** Finds the codes of findings in a plan, in the JSON of `status`, and in a refusal. */

@@ -26,7 +26,7 @@ it('asks again before a later stage only if a step of it cannot be undone', asyn
 
 const giveUp: Stage = { say: '', repair: { verb: 'recover', recipe: 'dc-loss' }, givesUp: ['m2', 'm3'] }
 const restore: Stage = { say: '', repair: { verb: 'restore', set: 'monday' } }
-const windUp: Stage = { say: '', repair: { verb: 'windUp', by: 'apply', command: { verb: 'abandon' } } }
+const closeRun: Stage = { say: '', repair: { verb: 'closeRun', run: '1' } }
 
 /** Asks before the first of the stages. Without an answer, there is no terminal. */
 function ask(stages: readonly [Stage, ...Stage[]], agreed: Partial<Consent>, answer?: string) {
@@ -40,7 +40,7 @@ it.each<[string, Stage, Partial<Consent>, string?]>([
   ['another set than --restore names', restore, { backupNames: ['sunday'] }],
   ['a loss after a mere "y"', giveUp, {}, 'y'],
   ['a loss because an earlier stage was agreed to', restore, { hasAgreedToRepair: true }, 'n'],
-  ['the end of a run after a "no"', windUp, {}, 'no'],
+  ['the end of a run after a "no"', closeRun, {}, 'no'],
 ])('does not go on to %s', async (_, stage, agreed, answer) => {
   await expect(ask([stage], agreed, answer)).rejects.toMatchObject({ exit: 'unanswered' })
 })

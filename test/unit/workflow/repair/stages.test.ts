@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest'
 import type { Repair } from '../../../../src/compile/repair.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
-import { identifyFailedStage, isRepaired, listRepairStages } from '../../../../src/workflow/repair/stages.ts'
+import { identifyFailedStage, isRepaired } from '../../../../src/workflow/repair/stages.ts'
 
 const report = (more: object) =>
   ({ verdict: 'at risk', unreachable: {}, advice: [], ...more }) as unknown as StatusReport
 const advising = (...repairs: Repair[]) => ({ advice: repairs.map(repair => ({ repair })) })
-const windUp = (by: string, verb: string): Repair => ({ verb: 'windUp', by, command: { verb } })
 
 it.each([
   [true, 'a backup is due', advising({ verb: 'backup create' })],
@@ -18,17 +17,6 @@ it.each([
   [false, 'more than a backup is due', advising({ verb: 'converge' }, { verb: 'backup create' })],
 ])('a repair that has given up m3 is done: %s, if %s', (isDone, _, state) => {
   expect(isRepaired(report(state), ['m3'])).toBe(isDone)
-})
-
-it.each([
-  ['apply', 'resume', 'resumable', ['abandon']],
-  ['apply', 'resume', 'finished', ['resume']],
-  ['apply', 'rollback', 'resumable', []],
-  ['restore', 'resume', 'resumable', ['resume']],
-  ['migrate', 'resume', 'resumable', []],
-])('for a run of %s with the advice %s that is %s, a repair does %j', (by, advised, state, verbs) => {
-  const stages = listRepairStages(report({ run: { id: '1', state }, ...advising(windUp(by, advised)) }))
-  expect(stages.map(({ repair }) => repair)).toEqual(verbs.map(verb => windUp(by, verb)))
 })
 
 it.each<[Repair, number]>([

@@ -1,0 +1,132 @@
+// The one judgment of a run that has stopped. `status`, `resume` and the advice after a failure share it.
+import { isDeepStrictEqual } from 'node:util'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import {
+  explainChangedTarget,
+  explainWhyRunShouldNotResume,
+  findNextLoss,
+} from '../../diagnosis/restOfRun.ts'
+import { judgeRun, type RunEvidence, type RunState } from '../../diagnosis/run.ts'
+import { isUndo } from '../../plan/reversible.ts'
+import type { StepId } from '../../plan/step.ts'
+import { disconnectAfter } from '../observe/hostSessions.ts'
+import { isAbandoned } from './abandoned.ts'
+import { listLeasesInSnapshot } from './lock.ts'
+import { explainLostData, type ObservedPlaybook } from './lostData.ts'
+import { getUnfinishedWork, replayJournal } from './openCommands.ts'
+import { explainRepeatedFailure, findRepeatedEnding, hasPlaybookChanged } from './outdated.ts'
+import { connectToContinueRun, type RunConnection } from './reconnect.ts'
+import {
+  explainChangedFile,
+  explainEditedSteps,
+  explainNewDisk,
+  readFolderEvidence,
+  readHostEvidence,
+} from './runEvidence.ts'
+import type { StoredRun } from './runFolder.ts'
+
+export type DiagnosedCluster = ObservedPlaybook & { readonly diagnosis: Diagnosis }
+
+/** `status` has diagnosed the cluster, and asks what is best. `resume` has connected, and asks only what would do harm. */
+export type RunQuestion =
+  | { readonly cluster: DiagnosedCluster; readonly isOldPlanUnwanted?: boolean }
+  | {
+      readonly connection: RunConnection
+      readonly assumedDone?: StepId | undefined
+      readonly takesEdit?: true
+    }
+
+export interface RunJudgment {
+  /** Whether the old plan can go on. */
+  readonly ofOldPlan: RunState
+  /** The same once it is known whether a new plan would be accepted. This chooses the advice. */
+  readonly state: RunState
+  readonly evidence: RunEvidence
+}
+
+export async function judgeStoppedRun(
+  run: StoredRun,
+  question: RunQuestion,
+  givenIo: Io,
+): Promise<RunJudgment> {
+  const io = { ...givenIo, err: () => undefined }
+  const cluster = 'cluster' in question ? question.cluster : undefined
+  const { assumedDone, takesEdit } = 'connection' in question ? question : {}
+  const isEdited = !takesEdit && (await hasPlaybookChanged(run, io))
+  const signs: RunEvidence = {
+    ...('cluster' in question
+      ? await readSignsForAdvice(run, question.cluster, isEdited, io)
+      : await readHostEvidence(run, question.connection)),
+    ...readFolderEvidence(run),
+    edited: isEdited ? await explainEditedSteps(run, io, assumedDone) : undefined,
+    // A new plan sees a loss by itself.
+    lostData: takesEdit ? undefined : await explainLostData(run, io, cluster),
+  }
+  const needsNoNewPlan = 'isOldPlanUnwanted' in question && question.isOldPlanUnwanted
+  const evidence = needsNoNewPlan ? signs : await addSignsOfNewPlan(signs, run, cluster, io)
+  const ofOldPlan = judgeRun({ ...evidence, isNewPlanAccepted: undefined })
+  return { ofOldPlan, state: judgeRun(evidence), evidence }
+}
+
+/** Reads the signs of the hosts, and those for which `resume` does not refuse: the run was given up, or would not get further. */
+async function readSignsForAdvice(
+  run: StoredRun,
+  { playbook, observation }: DiagnosedCluster,
+  isEdited: boolean,
+  io: Io,
+): Promise<RunEvidence> {
+  const silentHosts = [...observation.unreachable.keys()]
+  const connection = await connectToContinueRun(run.origin, run.plan, io, { silentHosts })
+  const knownFacts = run.origin.fetched && { knownFacts: observation.facts }
+  const ofHosts = await disconnectAfter(connection, () =>
+    readHostEvidence(run, { ...connection, ...knownFacts }),
+  )
+  const gone = ofHosts.silentHosts?.find(host => !lockableHosts(playbook.topology).includes(host))
+  const journal = replayJournal(run)
+  const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
+  // A file can change without changing the playbook's meaning, which a step has then found.
+  const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
+  return {
+    ...ofHosts,
+    blocked: explainNewDisk(run, listLeasesInSnapshot(observation.before)),
+    givenUp: isAbandoned(run.at)
+      ? 'it still locks a host that did not answer when the others were freed'
+      : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
+    futile:
+      findRepeatedEnding(run, journal, wasResumed)?.why ??
+      (wasResumed ? explainRepeatedFailure(journal) : undefined) ??
+      (isEdited || wasInterrupted ? explainChangedFile(run, connection.runtime) : undefined),
+  }
+}
+
+/** Plans the run's command again, and adds whether that plan is accepted and agrees with the rest of the run. */
+async function addSignsOfNewPlan(
+  signs: RunEvidence,
+  run: StoredRun,
+  cluster: DiagnosedCluster | undefined,
+  io: Io,
+): Promise<RunEvidence> {
+  const { plan, origin } = run
+  const state = judgeRun(signs)
+  const isOutdated = state.is === 'outdated'
+  const abandonIfOutdated = (consequence: string): RunEvidence =>
+    isOutdated && cluster ? { ...signs, givenUp: `${state.why}${consequence}` } : signs
+  // A new plan for a rollback would repeat the run that it undoes.
+  if (plan.steps.some(isUndo)) return abandonIfOutdated(', so the rollback cannot be finished')
+  // Nobody who only follows advice should begin to remove a cluster.
+  if (origin.by?.verb === 'reset') return abandonIfOutdated('; type the reset again if it is still wanted')
+  const rest = getUnfinishedWork(run, replayJournal(run))
+  // With other `--set` values than the run's, a new plan would differ for no fault of the run.
+  const canCompare = cluster
+    ? isDeepStrictEqual(origin.set ?? [], cluster.playbook.set) && !signs.namedRestore?.isDataBack
+    : findNextLoss(plan, rest) !== undefined
+  if (!isOutdated && !(state.is === 'resumable' && canCompare)) return signs
+  const { isAccepted, newPlan } = await (await import('../apply/planAgain.ts')).planRunAgain(run, io)
+  const blocked =
+    signs.blocked ??
+    explainChangedTarget(plan, rest, newPlan) ??
+    (cluster && explainWhyRunShouldNotResume(rest, newPlan, cluster.diagnosis))
+  return { ...signs, blocked, isNewPlanAccepted: isAccepted }
+}
