@@ -4,6 +4,7 @@ import type { FindingDocs } from './doc.ts'
 export const clusterRulesDocs = {
   RB0209: {
     severity: 'error',
+    isRisk: true,
     title: 'This finding cannot be waived with `accept`',
     why: "The playbook's `accept` list can only waive risks that you may choose to take. The listed error reports a setup that cannot work at all, so it must be fixed.",
     fix: 'Delete the entry and fix what the finding says. `runbook explain CODE` says whether a finding can be accepted.',

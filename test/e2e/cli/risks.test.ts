@@ -45,6 +45,13 @@ describe('an error that is a risk', () => {
     await expectRiskAfter(site, 'runbook backup create risky.yml --yes')
   })
 
+  it('stops no backup of a playbook that accepts a code which has been withdrawn', async () => {
+    const site = await installForTest('risky', PLAYBOOK)
+    editPlaybook(site, 'encrypted }]', 'encrypted }, { code: RB1279, reason: an old answer }]')
+    const { code, text } = await site.type('runbook backup create risky.yml --yes')
+    expect([code, text]).toEqual([exits.atRisk, expect.stringContaining('RB0209')])
+  })
+
   it('keeps the verdict from ok until it is accepted, and status names its fix', async () => {
     const site = await installWithRisk()
     await expectRiskAfter(site, 'runbook backup create risky.yml --yes')
