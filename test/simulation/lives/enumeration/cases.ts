@@ -6,10 +6,19 @@ import {
   failMember,
   leaveOutage,
   listEvents,
+  loseData,
   type MemberState,
   storageFailures,
 } from './failures.ts'
-import { type Group, groups, KINDS_WITH_STORAGE, type Moment, moments, siteFailures } from './groups.ts'
+import {
+  dataHolders,
+  type Group,
+  groups,
+  KINDS_WITH_STORAGE,
+  type Moment,
+  moments,
+  siteFailures,
+} from './groups.ts'
 
 /** One life of the enumeration. */
 export interface Case {
@@ -30,8 +39,13 @@ const kinds = [...new Set(groups.map(({ kind }) => kind))]
 const listGroupsOf = (kind: string): readonly Group[] => groups.filter(group => group.kind === kind)
 
 function createCase(group: string, words: readonly string[], kind: string, events: readonly string[]): Case {
-  // The end of each life ends the outages, and then follows the advice.
-  const all = leaveOutage(events) ? [...events, 'follow-advice'] : events
+  const all = [
+    // The client has uploaded since the installation's backup, so a restore of that one loses data.
+    ...(loseData(events, dataHolders[kind.replace(/\+.*/, '')] ?? []) ? ['backup create'] : []),
+    ...events,
+    // The end of each life ends the outages, and then follows the advice.
+    ...(leaveOutage(events) ? ['follow-advice'] : []),
+  ]
   return { group, title: [group, ...words].join(' '), life: `${kind}: ${all.join('; ')}`, isReordered: false }
 }
 

@@ -26,6 +26,16 @@ test('the advice is followed during an outage, and otherwise only at the end of 
   )
 })
 
+test('only a case that loses data begins with a second backup', () => {
+  const lives = new Map(listCases().map(({ title, life }) => [title, life]))
+  const hasSecondBackup = (title: string) => lives.get(title)?.includes(': backup create; ')
+  expect(hasSecondBackup('swarm-managers killed m1=wiped m2=renamed m3=back')).toBe(true)
+  expect(hasSecondBackup('volume-nodes plain w2=replaced')).toBe(true)
+  expect(hasSecondBackup('whole-sites registry-ha lose-storage')).toBe(true)
+  expect(hasSecondBackup('swarm-managers plain m1=wiped m2=renamed m3=off')).toBe(false)
+  expect(hasSecondBackup('whole-sites database lose-all-hosts')).toBe(false)
+})
+
 const play = (life: string, ...faults: string[]): Played => ({
   ...{ life, faults, recipes: [], seconds: 0, code: '' },
   ...{ group: '', title: '', isReordered: false },

@@ -82,6 +82,20 @@ export function leaveOutage(events: readonly string[]): boolean {
   })
 }
 
+/**
+ * True if these events destroy the storage, a volume, or the last current copy of some data. A host that returns has an outdated one.
+ * @param holders for each part of the data, the hosts that have a copy
+ */
+export function loseData(events: readonly string[], holders: readonly (readonly string[])[]): boolean {
+  const isDestroyed = (host: string): boolean =>
+    events.some(event => new RegExp(`^(lose-all-hosts|(replace-\\w+|successor) ${host})`).test(event))
+  const isGone = (host: string): boolean => isDestroyed(host) || events.includes(`power-on ${host}`)
+  return (
+    events.some(event => /^(lose-storage|delete-volume)/.test(event)) ||
+    holders.some(hosts => hosts.every(isGone) && hosts.some(isDestroyed))
+  )
+}
+
 /** Lists the events by which these failures come together. */
 export function listEvents(failures: readonly Failure[]): readonly string[] {
   const earlier = failures.flatMap(failure => failure.earlier ?? [])

@@ -101,6 +101,13 @@ export const groups: readonly Group[] = [
 
 export const KINDS_WITH_STORAGE = ['dtr-ha', 'registry-ha']
 
+/** The data that a backup has, by kind. Each list names the hosts that have a copy of one part. */
+export const dataHolders: { readonly [kind: string]: readonly (readonly string[])[] } = {
+  'swarm-ha': [MANAGERS],
+  'dtr-ha': [MANAGERS, ['d1', 'd2', 'd3']],
+  volumes: [MANAGERS, ['w1'], ['w2']],
+}
+
 /** Failures that belong to no group, by kind. */
 export const siteFailures: { readonly [kind: string]: readonly string[] } = {
   'swarm-ha': [

@@ -77,7 +77,7 @@ const listRecipes = ({ story }: Life): readonly string[] => [
 
 /** A change of the program may shorten an `apply`, so that its kill would strike a later command, or none. */
 function requireKill(name: string, { events, story }: Life): void {
-  const first = story.find(({ screen }) => screen)?.screen
+  const first = story.find(({ screen }) => screen?.command.startsWith('runbook apply '))?.screen
   if (events.some(event => event.startsWith('next-run killed')) && first?.code !== KILLED)
     throw new Error(`the apply of '${name}' has ended before its kill: correct "halfway" in groups.ts`)
 }
