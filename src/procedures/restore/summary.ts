@@ -10,6 +10,7 @@ import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/endpoints.ts'
 import { LEFT_BEHIND, getDataPathInStore, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { DUE_AGAIN } from './releaseOfBackup.ts'
+import { nameCreatedObjects } from './undeclared.ts'
 
 const NOTHING_REPLACED = 'no existing data is replaced'
 
@@ -75,6 +76,12 @@ export function listRestorableData(
   ]
 }
 
+function describeNewSwarm(source: RestoreSource, pending: readonly Step[]): string {
+  const objects = nameCreatedObjects(pending, source.set)
+  const madeByHand = objects === undefined ? '' : `, with what was made by hand (${objects})`
+  return `the swarm, made anew from the playbook${madeByHand}`
+}
+
 /** Names each part of the backup set, and says whether a pending step restores it. */
 function listContents(source: RestoreSource, pending: readonly Step[]) {
   const { set: backupSet, data = [] } = source
@@ -87,7 +94,7 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
   )
   const clusterContents = partsInBackup.map(({ part, data: name, kinds }) => {
     if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.newSwarm'))
-      return { name: 'the swarm, made anew from the playbook', isRestored: true }
+      return { name: describeNewSwarm(source, pending), isRestored: true }
     if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.objects'))
       return { name: 'what was made by hand, and the swarm still lacks', isRestored: true }
     const isRestored = pending.some(step => kinds.includes(step.kind))

@@ -82,7 +82,24 @@ export function listSavedDefinitions(backupSet: BackupSet): readonly string[] {
   return listSavedObjects(backupSet).filter(object => splitObject(object).kind !== 'service')
 }
 
-const MAX_NAMES_IN_TITLE = 3
+const MAX_NAMES = 3
+
+function abbreviateObjects(objects: readonly string[]): string {
+  const more = objects.length > MAX_NAMES ? ` and ${objects.length - MAX_NAMES} more` : ''
+  return `${objects.slice(0, MAX_NAMES).join(', ')}${more}`
+}
+
+/** Names what these steps create in a new swarm, if anything. A service with a secret that was made by hand may not come back. */
+export function nameCreatedObjects(steps: readonly Step[], { swarm }: BackupSet): string | undefined {
+  const needsLostSecret = (object: string): boolean => {
+    const { kind, name } = splitObject(object)
+    const secrets = kind === 'service' ? (swarm.services?.[name]?.secrets ?? []) : []
+    return secrets.some(secret => swarm.undeclared?.includes(`secret ${secret}`))
+  }
+  const checks = steps.filter(({ kind }) => kind === 'restore.objects').flatMap(step => step.onlyFor ?? [])
+  const objects = checks.flatMap(check => Object.keys(check.is ?? {})).filter(one => !needsLostSecret(one))
+  return objects.length > 0 ? abbreviateObjects(objects) : undefined
+}
 
 /** An object that cannot be created must not end the restore, so the step has no goal. It notes for `status` what is missing. */
 function buildCreateStep(
@@ -95,14 +112,13 @@ function buildCreateStep(
   const objects = requests.map(({ object }) => object)
   const archive = `${restoreFolderOf(source)}/${archiveFileName('papers')}`
   const absent = factQuery(absentObjectsFact, host, source.set.swarm.undeclared ?? [])
-  const more = objects.length > MAX_NAMES_IN_TITLE ? ` and ${objects.length - MAX_NAMES_IN_TITLE} more` : ''
   return [
     {
       ...stepDefaults,
       id: `restore.objects@${host}:${name}`,
       kind: 'restore.objects',
-      title: `Create ${objects.slice(0, MAX_NAMES_IN_TITLE).join(', ')}${more} from the backup`,
-      ...(more !== '' && { notes: [objects.join(', ')] }),
+      title: `Create ${abbreviateObjects(objects)} from the backup`,
+      ...(objects.length > MAX_NAMES && { notes: [objects.join(', ')] }),
       section: 'Restore',
       host,
       needs,

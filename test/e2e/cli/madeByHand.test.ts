@@ -81,6 +81,9 @@ it('brings back what it can, and is at risk until the rest exists', async () => 
     21,
     expect.stringContaining('will lack secret token, service tools_mail'),
   ])
+  expect(repair.text).toMatch(
+    /comes back: the swarm, made anew from the playbook, with what was made by hand \(config routes, network tools_default, service tools_proxy and 1 more\)/,
+  )
   expect(repair.text).not.toContain('hand-Pa55')
   expect(getNewSwarm()).toMatchObject({ configs: { routes: 'a: b' }, sharedNetworks: { tools_default: {} } })
   expect(findSpec('proxy')?.TaskTemplate.ContainerSpec.Env).toEqual(['PASSWORD=hand-Pa55'])
