@@ -120,7 +120,7 @@ function isFirstInstallation(report: PlanReport): boolean {
 function mayBeRolledBack(report: PlanReport): boolean {
   const { steps } = report.plan
   // An upgrade may make backups on its way.
-  const isBackup = steps.at(-1)?.kind === 'backup.verify'
+  const isBackup = steps.findLast(({ kind }) => kind !== 'stack.wait')?.kind === 'backup.verify'
   return !isFirstInstallation(report) && !isBackup && !steps.some(({ kind }) => kind.startsWith('restore.'))
 }
 

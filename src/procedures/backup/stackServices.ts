@@ -32,19 +32,24 @@ interface EngineStop {
   readonly findings: readonly Finding[]
   /** The ops that start the ended tasks, once the manager is back. */
   readonly revivals: readonly Op[]
-  /** The steps that fail unless the services are back. */
+  /** The steps that fail unless the stopped services are back. One that was not ready before is not waited for. */
   readonly waits: readonly Step[]
 }
 
 export function planEngineStop(topology: Topology, facts: Facts, manager: HostName): EngineStop {
   const node = getSwarmField(facts, manager, 'nodeId') ?? ''
+  const onManager = listServicesOnManager(facts, manager).map(({ name }) => name)
   const stacks = (topology.stacks ?? []).map(spec => {
     const answer = lookUpAnswer(tasksQuery(spec.name, manager), facts)
-    const fragile = Object.entries(answer?.services ?? {})
+    const services = Object.entries(answer?.services ?? {})
+    const fragile = services
       .filter(([, { fragileOn }]) => fragileOn?.includes(node))
       // Starting a task takes an update of the service, which would set a stopped release going again.
-      .map(([name, { older = 0, ready }]) => ({ name, ready, isRevived: older === 0 }))
-    return { spec, fragile, isUnanswered: answer === undefined && node !== '' }
+      .map(([name, { older = 0 }]) => ({ name, isRevived: older === 0 }))
+    const isStopped = (name: string): boolean =>
+      onManager.includes(`${spec.name}_${name}`) || fragile.some(service => service.name === name)
+    const awaited = services.filter(([name, { ready }]) => ready && isStopped(name)).map(([name]) => name)
+    return { spec, fragile, awaited, isUnanswered: answer === undefined && node !== '' }
   })
   return {
     findings: stacks.flatMap(({ spec, fragile, isUnanswered }) => {
@@ -68,10 +73,9 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
       const query = tasksQuery(spec.name, manager)
       return buildStackUpdateOp(query, { change: 'revive', names }, { script: reviveScript })
     }),
-    waits: stacks.flatMap(({ spec, fragile }) => {
-      const names = fragile.filter(({ ready }) => ready).map(({ name }) => name)
-      if (names.length === 0) return []
-      const step = buildWaitStep(spec, tasksQuery(spec.name, manager, names))
+    waits: stacks.flatMap(({ spec, awaited }) => {
+      if (awaited.length === 0) return []
+      const step = buildWaitStep(spec, tasksQuery(spec.name, manager, awaited))
       return { ...step, id: `backup.services@${manager}:${spec.name}`, section: 'Backup' }
     }),
   }

@@ -228,6 +228,13 @@ it('a backup forecasts a server that the swarm does not restart, and starts it',
   expect(listRunning()).toBe('good good')
 })
 
+it('a backup is not done before the services that it has stopped run again', async () => {
+  await deploy()
+  const { text } = await site.type('runbook backup create days.yml --yes --verbose')
+  expect(text).toContain('Wait for the tasks of stack shop')
+  expect(text).not.toContain('a rollback cannot undo')
+})
+
 it('a migration that ends with 0 is done, although the swarm pauses its update', async () => {
   await deploy('deploy: { restart_policy: { condition: none } }')
   await release('once')
