@@ -114,8 +114,8 @@ export const storageRulesDocs = {
     severity: 'warning',
     means: 'backupCostsQuorum',
     acceptable: true,
-    why: 'Backing up the swarm state stops Docker on one manager. With fewer than three managers, the swarm has no quorum during that time: services keep running, but nothing can be changed.',
-    fix: 'Run backups when the cluster is idle, or use at least three managers.',
+    why: 'Backing up the swarm state stops Docker on one manager. The services on that manager stop with it. With fewer than three managers, the swarm has no quorum during that time: services on other nodes keep running, but nothing can be changed.',
+    fix: 'Run backups when the cluster is idle, or use at least three managers. With `backup.stopEngine: false` nothing stops, but after the loss of all managers a restore makes a new swarm, without earlier releases and the secrets that were made by hand.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   RB0526: {

@@ -2445,7 +2445,7 @@ export interface BackupSection {
   trial?: boolean
   keep?: BackupKeep
   /**
-   * With false, a backup stops no engine, and so leaves out the swarm's raft log. After the loss of all managers, a restore then makes a new swarm from the playbook, without earlier releases and whatever was made by hand.
+   * With false, a backup stops no engine, and so leaves out the swarm's raft log. After the loss of all managers, a restore then makes a new swarm from the playbook, without earlier releases, and without the secrets and node labels that were made by hand.
    *
    * @default true
    */

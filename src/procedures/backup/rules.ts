@@ -6,8 +6,9 @@ import { ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
 import { checkDataIsCovered } from './coverage.ts'
 
 const ENCRYPT_HELP = `run \`runbook new key\` in the playbook's folder, and add '${ENCRYPT_SETTING}' under 'backup'`
+const QUORUM_HELP = "choose a quiet hour, or add 'stopEngine: false' under 'backup', which omits the raft log"
 
-export function warnOfQuorumLoss(managerCount: number, help = 'choose a quiet hour'): readonly Finding[] {
+export function warnOfQuorumLoss(managerCount: number, help = QUORUM_HELP): readonly Finding[] {
   if (managerCount === 0 || managerCount >= 3) return []
   const message = `with ${managerCount} manager${managerCount === 1 ? '' : 's'} the swarm has no quorum while a manager is backed up`
   return [createFinding('RB0524', ['backup'], message, help)]

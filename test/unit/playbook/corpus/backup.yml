@@ -9,7 +9,7 @@ hosts:
 docker: { version: '18.09' }
 ucp: { version: 3.1.7, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 dtr: { version: 2.6.6, externalUrl: 'https://dtr.example.com', replicas: [{ host: d1 }] }
-backup: # ! RB0524 quiet
+backup: # ! RB0524 stopEngine
   to: { directory: backups }
   passphrase: env:UCP_BACKUP_PASSPHRASE # ! RB0522 encrypt
   swarmHost: d1 # ! RB0525 ucp.managers
