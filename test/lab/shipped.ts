@@ -66,12 +66,24 @@ export async function placeNewPlaybook(lab: Lab, words: readonly string[]): Prom
   return site
 }
 
-/** @param copy the folder that `discard` deletes */
-function openSite(lab: Lab, path: string, copy: string): Site {
+/** Has `write` create a playbook for a lab that is up, and adds the lab's keys to it. No edit accepts a finding by itself. */
+export async function placeUnguardedPlaybook(
+  lab: Lab,
+  write: (site: Site) => Promise<unknown>,
+): Promise<Site> {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
+  const site = openSite(lab, join(folder, 'runbook.yml'), folder, document => document)
+  await write(site)
+  for (const [key, value] of Object.entries(valuesFor(lab, {}).login)) site.set(`ssh.${key}`, value)
+  return site
+}
+
+/** @param copy the folder that `discard` deletes @param finish what is done to the playbook after each edit */
+function openSite(lab: Lab, path: string, copy: string, finish = acceptUnsafeSettings): Site {
   const edit = (change: (document: Document) => void): void => {
     const document = parseDocument(readFileSync(path, 'utf8'))
     change(document)
-    writeFileSync(path, String(acceptUnsafeSettings(document)))
+    writeFileSync(path, String(finish(document)))
   }
   const site: Site = {
     lab,
