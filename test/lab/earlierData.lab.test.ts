@@ -17,7 +17,6 @@ import { rootFileSystem } from './root.ts'
 import { outputOf } from './run.ts'
 import { raiseExample, raiseHosts, type Site } from './shipped.ts'
 import { listRestarted } from './shop.ts'
-import { leaveOutFirewall } from './withoutFirewall.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -239,7 +238,7 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
 
   test("this version's library takes etcd over, and tries its earlier dump", async () => {
     copyLibrary(examplesFolder)
-    leaveOutFirewall(site)
+    site.accept('RB1602', 'the earlier version switched no firewall on')
     expect(await typeUnderClients('apply volumes.yml --yes')).toContain('no downtime')
     expect(await typeUnderClients('backup trial volumes.yml --yes')).toContain('etcd: test-restored')
   })

@@ -5,11 +5,10 @@ import { whyMissing } from '../support/programs.ts'
 import { changeArchive, offerFromDebian } from './archive.ts'
 import { must } from './command.ts'
 import { EtcdClient } from './etcdClient.ts'
-import { type Lab, labDown, labUp } from './harness.ts'
+import { type Lab, labDown, type LabHost, labUp } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { rootFileSystem } from './root.ts'
 import { placeExample, type Site } from './shipped.ts'
-import { leaveOutFirewall } from './withoutFirewall.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -19,26 +18,27 @@ const MEMBERS = ['e1', 'e2', 'e3']
 /** The library's etcd, from Debian's packages, while a client writes 20 times a second. */
 describe.skipIf(reason !== undefined)('a declared service on real hosts', () => {
   let lab: Lab
+  let members: readonly LabHost[]
   let site: Site
   let client: EtcdClient
   const raiseHosts = async (): Promise<void> => {
     await labDown()
-    lab = await labUp({ hosts: MEMBERS, images: false, release: 'bookworm' })
+    lab = await labUp({ hosts: [...MEMBERS, 'outsider'], images: false, release: 'bookworm' })
+    members = MEMBERS.map(name => lab.host(name))
     const root = await rootFileSystem(lab.layout, 'bookworm', () => undefined)
-    await offerFromDebian(lab.hosts, root, ['etcd-server', 'etcd-client'])
+    await offerFromDebian(members, root, ['etcd-server', 'etcd-client', 'ufw'])
   }
   beforeAll(async () => {
     await raiseHosts()
     site = await placeExample(lab, 'library/examples/etcd.yml')
-    leaveOutFirewall(site)
-    client = new EtcdClient(lab.hosts.map(({ address }) => address))
+    client = new EtcdClient(members.map(({ address }) => address))
   })
   afterAll(async () => {
     await labDown()
     site.discard()
   })
 
-  const onAll = (line: string): Promise<string[]> => Promise.all(lab.hosts.map(host => host.must(line)))
+  const onAll = (line: string): Promise<string[]> => Promise.all(members.map(host => host.must(line)))
   const type = async (verb: string, ...flags: string[]) => {
     const words = [...verb.split(' '), ...(verb === 'resume' ? [] : [site.file]), ...flags]
     const first = await site.run(words)
@@ -54,9 +54,26 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
     MEMBERS[(await onAll('etcdctl endpoint status | cut -d , -f 5')).indexOf('true')]
   const listStarts = async (): Promise<number[]> =>
     (await onAll('date -d "$(systemctl show --value -p ExecMainStartTimestamp etcd)" +%s')).map(Number)
-  const expectUndisturbed = async (label: string, work: () => Promise<unknown>): Promise<void> => {
-    expect(await client.during(label, work)).toMatchObject({ failed: 0, fewestUp: 2 })
+  const expectUndisturbed = async (
+    label: string,
+    work: () => Promise<unknown>,
+    fewestUp = 2,
+  ): Promise<void> => {
+    expect(await client.during(label, work)).toMatchObject({ failed: 0, fewestUp })
     expect(await client.findLost()).toEqual([])
+  }
+  /** This machine is in the clients' network, and `outsider` is not. Port 22 shows that it reaches the members at all. */
+  const expectPortsGuarded = async (): Promise<void> => {
+    const scan = (address: string): string =>
+      `for port in 22 2379 2380; do ! timeout 2 bash -c ": </dev/tcp/${address}/$port" 2>/dev/null || printf "$port "; done`
+    for (const { address } of members) {
+      const open = await Promise.all([
+        lab.host('e1').must(scan(address)),
+        must(['sh', '-c', scan(address)]),
+        lab.host('outsider').must(scan(address)),
+      ])
+      expect(open.map(ports => ports.trim())).toEqual(['22 2379 2380', '22 2379', '22'])
+    }
   }
   const restoreAll = async (): Promise<void> => {
     expect((await type('status')).text).toContain('DATA LOST')
@@ -80,10 +97,21 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
     expect(MEMBERS[after.indexOf(Math.max(...after))]).toBe(leader)
   }
 
-  test('installation: the members become healthy together, and a second apply changes nothing', async () => {
+  test('installation: a second apply changes nothing, only members and clients get in, and a backup restores', async () => {
     await apply()
     expect(await lab.host('e1').must('etcdctl member list | grep -c started')).toBe('3')
     expect((await type('apply', '--yes')).text).toContain('0 changes')
+    await expectUndisturbed('the first keys', () => Promise.resolve(), 3)
+    await expectPortsGuarded()
+
+    expect((await type('backup create', '--yes')).code).toBe(0)
+    await lab.host('e1').must('etcdctl del --prefix /client/')
+    expect(await client.findLost()).toEqual(client.acknowledged)
+    expect((await type('restore', '--service', 'etcd', '--yes-name', 'etcd')).code).toBe(0)
+    expect(await client.findLost()).toEqual([])
+    await expectUndisturbed('after the restore', () => Promise.resolve(), 3)
+    await expectPortsGuarded()
+
     expect((await type('backup create', '--yes')).code).toBe(0)
     expect(await type('status')).toMatchObject({
       code: 0,
@@ -99,7 +127,7 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
   test('a package upgrade', async () => {
     const rebuild = `dpkg-deb -R etcd-server_*.deb /tmp/package && sed -i 's/^Version: .*/&+lab1/' /tmp/package/DEBIAN/control
 dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
-    for (const host of lab.hosts) await changeArchive(host, rebuild)
+    for (const host of members) await changeArchive(host, rebuild)
     await roll('a package upgrade')
     for (const version of await onAll("dpkg-query -W -f '${Version}' etcd-server"))
       expect(version).toMatch(/\+lab1$/)
@@ -146,7 +174,7 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
     await expectUndisturbed('kill -9 and resume', async () => {
       for (const words of [['apply', site.file], ['resume'], ['resume']]) {
         const awaitStop = "timeout 100 sh -c 'while [ -d /proc/$0 ]; do sleep 0.05; done' $(pidof etcd)"
-        const restart = Promise.any(lab.hosts.map(host => host.must(awaitStop))).then(() => undefined)
+        const restart = Promise.any(members.map(host => host.must(awaitStop))).then(() => undefined)
         expect((await site.run([...words, '--yes'], { killWhen: restart })).code).toBeUndefined()
         await onAll('timeout 20 sh -c "until systemctl is-active -q etcd; do sleep 0.1; done"')
       }
@@ -176,7 +204,7 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
         handlers: [{ name: 'restart', service: { name: 'etcd', state: 'restarted' } }],
       }
       writeFileSync(join(site.directory, 'play.json'), JSON.stringify([play]))
-      const inventory = lab.hosts.map(({ address }) => `${address},`).join('')
+      const inventory = members.map(({ address }) => `${address},`).join('')
       const login = [
         '-u',
         'root',

@@ -12,6 +12,8 @@ export interface OwnValues {
   /** The address of a host of the example. */
   readonly addressOf: (host: string) => string
   readonly sharedAddress: string
+  /** The address or network that a declared service lets in. */
+  readonly clients: string
   readonly storageServer: string
   /** The folder that replicas of DTR see the export in: their engines cannot mount NFS here. */
   readonly storageFolder: string
@@ -57,14 +59,15 @@ export function acceptUnsafeSettings(document: Document): Document {
 /** The example as it ships, with the user's own values in it. The tests of volumes read the archives, or set their own key. */
 export function fillExample(example: string, own: OwnValues): Document {
   const document = readExample(example)
-  const { hosts, storage, dtr } = valuesOf(document)
-  const replace = (path: readonly string[], value: string): void => {
+  const { hosts, storage, dtr, steps = [] } = valuesOf(document)
+  const replace = (path: readonly (string | number)[], value: string): void => {
     if (document.hasIn(path)) document.setIn(path, value)
   }
   for (const host of Object.keys(hosts)) replace(['hosts', host, 'address'], own.addressOf(host))
   for (const [key, value] of Object.entries(own.login)) document.setIn(['ssh', key], value)
   replace(['loadBalancer', 'address'], own.sharedAddress)
   replace(['vars', 'address'], `${own.sharedAddress}/16`)
+  for (const index of steps.keys()) replace(['steps', index, 'with', 'clients', 0], own.clients)
   replace(['loadBalancer', 'ucp', 'name'], own.names.ucp)
   replace(['loadBalancer', 'dtr', 'name'], own.names.dtr)
   replace(['dtr', 'externalUrl'], `https://${own.names.dtr}`)

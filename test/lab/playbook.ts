@@ -51,14 +51,18 @@ export interface PlaceOptions {
   readonly without?: readonly string[]
   /** Logs in as `adm`, who becomes root by a password. Default: the example's user. */
   readonly sudoByPassword?: boolean
+  /** The address or network that a declared service lets in. Default: this machine's network, which has no host. */
+  readonly clients?: string
 }
 
 /** The addresses, names and login of a lab, to be put into an example. */
-export function valuesFor(lab: Lab, { hosts = {}, without = [], sudoByPassword }: PlaceOptions): OwnValues {
+export function valuesFor(lab: Lab, options: PlaceOptions): OwnValues {
+  const { hosts = {}, without = [], sudoByPassword, clients = `10.${lab.layout.network}.0.0/24` } = options
   const server = lab.layout.hosts.find(host => host.storage === 'server')?.name ?? ''
   return {
     addressOf: host => (without.includes(host) ? '' : lab.host(hosts[host] ?? host).address),
     sharedAddress: sharedAddress(lab.layout),
+    clients,
     storageServer: lab.host(server).address,
     storageFolder: storageMount,
     names: { ucp: controllerName, dtr: registryName },

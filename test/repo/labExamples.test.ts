@@ -9,6 +9,7 @@ import { editedExample } from '../lab/playbook.ts'
 const own: OwnValues = {
   addressOf: host => `${host}.lab`,
   sharedAddress: '192.0.2.9',
+  clients: '192.0.2.0/24',
   storageServer: '192.0.2.40',
   storageFolder: '/mnt/shared',
   names: { ucp: 'ucp.lab', dtr: 'dtr.lab' },
@@ -17,7 +18,7 @@ const own: OwnValues = {
 
 /** The keys that the README tells a user to fill in: addresses, names and login. */
 const usersOwn =
-  /^(hosts\.\w+\.address|(loadBalancer|vars)\.address|storage\.url|name|loadBalancer\.\w+\.name|dtr\.externalUrl|ssh\.(identityFile|knownHosts\.0))$/
+  /^(hosts\.\w+\.address|(loadBalancer|vars)\.address|steps\.\d+\.with\.clients\.0|storage\.url|name|loadBalancer\.\w+\.name|dtr\.externalUrl|ssh\.(identityFile|knownHosts\.0))$/
 
 function leavesOf(value: unknown, path = ''): readonly (readonly [string, unknown])[] {
   if (typeof value !== 'object' || value === null) return [[path, value]]

@@ -47,10 +47,20 @@ const empty = (host: LabHost, units: readonly string[], folders: readonly string
   host.must(`systemctl stop ${units.join(' ')} && find ${folders.join(' ')} -mindepth 1 -delete`)
 
 /** Makes a backup, and returns the number of rows that it must have. */
-async function backUp(at: DatabaseSite): Promise<number> {
+async function backUp(at: DatabaseSite, flags = ''): Promise<number> {
   const { length } = await at.client.listAcknowledged()
-  await expectExit(at, 'backup create', 0)
+  await expectExit(at, 'backup create', 0, flags)
   return length
+}
+
+/** Makes a backup whose dump has passed through a filter. */
+async function backUpThrough(at: DatabaseSite, filter: string, flags = ''): Promise<void> {
+  const { dumper } = at.database
+  const path = `/usr/local/bin/${dumper}`
+  const script = `/usr/bin/${dumper} "$@" >/root/all && ${filter} /root/all`
+  await onMembers(at, `printf '%s\\n' '#!/bin/sh' '${script}' >${path} && chmod +x ${path}`)
+  await backUp(at, flags)
+  await onMembers(at, `rm ${path}`)
 }
 
 /** Expects each command to know that n1 is a cluster of its own. Then empties n1, as `status` advises. */
@@ -88,6 +98,21 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     assert.match(await expectExit(at, 'apply', 0), /0 changes/)
     const machines = at.site.lab.hosts.filter(({ name }) => name !== 'app')
     await at.client.start(machines.map(({ address }) => address))
+  },
+
+  async 'a restore that fails keeps the clients out, and one that succeeds lets them in'(at) {
+    const { client, database } = at
+    const restore = (backup: string, code: number) =>
+      expectExit(at, 'restore', code, `--service ${database.name} --backup ${backup}`)
+    const backedUp = await backUp(at, '--backup whole')
+    await backUpThrough(at, 'head -n -40', '--backup cut')
+    assert.match(await restore('cut', 15), /'load' of \w+ has failed/)
+    for (const { address } of listMembers(at.site))
+      await assert.rejects(client.ask(address, 'select 1'), /Can't connect|timeout expired/)
+    await client.pauseDuring(async () => {
+      await restore('whole', 0)
+      await client.forgetAfter(backedUp)
+    })
   },
 
   async 'a bad setting that the health check passes reaches one host, also when it is tried again'(at) {
@@ -186,17 +211,11 @@ export const scenarios: { readonly [title: string]: Scenario } = {
   },
 
   async 'a trial restore leaves the members alone, and fails for a dump that is empty or cut off'(at) {
-    const { name, units, dumper } = at.database
+    const { name, units } = at.database
     const listStarts = () => onMembers(at, `systemctl show -p ExecMainStartTimestamp ${units.join(' ')}`)
     const starts = await listStarts()
     for (const filter of ['head -n 1', 'head -n -40']) {
-      const [path, script] = [
-        `/usr/local/bin/${dumper}`,
-        `/usr/bin/${dumper} "$@" >/root/all && ${filter} /root/all`,
-      ]
-      await onMembers(at, `printf '%s\\n' '#!/bin/sh' '${script}' >${path} && chmod +x ${path}`)
-      await backUp(at)
-      await onMembers(at, `rm ${path}`)
+      await backUpThrough(at, filter)
       assert.match(await expectExit(at, 'backup trial', 15, '--yes'), /would not restore/)
     }
     await backUp(at)

@@ -9,7 +9,6 @@ import { hardSecrets } from '../secrets.ts'
 import { placeExample, type Site } from '../shipped.ts'
 import type { Database } from './databases.ts'
 import { RowClient } from './rowClient.ts'
-import { leaveOutFirewall } from '../withoutFirewall.ts'
 
 const MACHINES = ['n1', 'n2', 'n3', 'n4']
 
@@ -24,14 +23,18 @@ const raiseHosts = (): Promise<Lab> =>
   labUp({ hosts: [...MACHINES, 'app'], images: false, release: 'bookworm' })
 
 async function offerPackages(lab: Lab, hosts: readonly LabHost[], { packages }: Database): Promise<void> {
-  await offerFromDebian(hosts, await rootFileSystem(lab.layout, 'bookworm', () => undefined), packages)
+  await offerFromDebian(hosts, await rootFileSystem(lab.layout, 'bookworm', () => undefined), [
+    ...packages,
+    'ufw',
+  ])
 }
 
 export async function raiseDatabaseSite(database: Database): Promise<DatabaseSite> {
   const lab = await raiseHosts()
   await offerPackages(lab, lab.hosts, database)
-  const site = await placeExample(lab, `library/examples/${database.name}.yml`)
-  leaveOutFirewall(site)
+  const site = await placeExample(lab, `library/examples/${database.name}.yml`, {
+    clients: lab.host('app').address,
+  })
   Object.assign(site.env, { DB_PASSWORD: hardSecrets[0], SHOP_PASSWORD: hardSecrets[1] })
   const client = new RowClient(lab.host('app'))
   await client.install(database, hardSecrets[1])
