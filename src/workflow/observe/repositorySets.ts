@@ -105,7 +105,10 @@ async function askHost(
     const line = await resolveCommandPlaceholders(command, { ...runtime, secret }, () =>
       Promise.resolve(undefined),
     )
-    const [exit] = await (await sessions.to(host)).probe([line], { timeoutMs: LIST_TIMEOUT_MS })
+    const [known, key] = [runtime.memory?.look?.exits, JSON.stringify([host, command])]
+    const exit =
+      known?.get(key) ?? (await (await sessions.to(host)).probe([line], { timeoutMs: LIST_TIMEOUT_MS }))[0]
+    if (exit) known?.set(key, exit)
     if (exit?.code !== 0) return fail(`on ${host}\n${exit?.stderr ?? 'no answer'}`)
     const lines = exit.stdout.split('\n')
     if (lines.includes('absent')) return { is: 'absent' }
