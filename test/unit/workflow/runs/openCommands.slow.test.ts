@@ -52,7 +52,8 @@ async function cluster(
   {
     on = ['h1'],
     timeoutSeconds = 600,
-  }: { readonly on?: readonly string[]; readonly timeoutSeconds?: number } = {},
+    accept,
+  }: { readonly on?: readonly string[]; readonly timeoutSeconds?: number; readonly accept?: object[] } = {},
 ) {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-at-work-'))
   ends.push(() => rmSync(folder, { recursive: true }))
@@ -62,7 +63,7 @@ async function cluster(
     command: { argv: [name], timeoutSeconds, undo: { argv: ['undo', name] } },
   }))
   const hosts = { h1: { address: '198.51.100.11' }, h2: { address: '198.51.100.12' } }
-  writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps }))
+  writeFileSync(join(folder, 'site.yml'), stringify({ runbook: 1, name: 'site', hosts, steps, accept }))
   const person = captureIo(folder, { clock: { now: () => Date.now(), sleep } })
   const ran: string[] = []
   const jobs = new Map<string, Promise<Exit>>()
@@ -339,7 +340,8 @@ it('undoing a run that changed nothing gives its hosts back, and no line of it s
 
 it('a run that another run followed is resumed only by a new plan', async () => {
   let code = 3
-  const site = await cluster(['one', 'two'], words => ended(words === 'two' ? code : 0))
+  const accept = [{ code: 'RB0969', reason: 'the first step may run twice' }]
+  const site = await cluster(['one', 'two'], words => ended(words === 'two' ? code : 0), { accept })
   expect(await site.applying()).toBe(15)
   const [run = ''] = site.runs()
   code = 0
