@@ -21,8 +21,13 @@ import type { ActiveFault } from './engine/state.ts'
 import { listActiveFaults, readHostFaults } from './engine/watch.ts'
 import { verifyBackupForRestore } from '../workflow/backups/restoreSource.ts'
 import type { Io } from '../adapters/terminal/io.ts'
-import { buildBackupCommand, buildRecoverCommand, buildRestoreCommand } from '../workflow/apply/commands.ts'
-import { applyCommand, type Command, listErrors, planFor } from '../workflow/apply/planFor.ts'
+import {
+  buildBackupCommand,
+  buildRecoverCommand,
+  buildRestoreCommand,
+} from '../workflow/planning/commands.ts'
+import { applyCommand, listErrors, planFor } from '../workflow/planning/planFor.ts'
+import type { Command } from '../workflow/planning/command.ts'
 import { lookOnConnection } from '../workflow/observe/look.ts'
 import { buildCommandOfRepair } from '../workflow/status/forecastRepair.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'

@@ -28,7 +28,7 @@ import {
 import { listRunIds, type StoredRun, loadRun } from '../../workflow/runs/runFolder.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { savePlanWithSignatures } from '../../workflow/reviews/signatures.ts'
-import { planAgainstHosts } from '../../workflow/runs/livePlan.ts'
+import { planAgainstHosts } from '../../workflow/apply/livePlan.ts'
 import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { requireReviewsOrSignatures } from '../../workflow/reviews/reviews.ts'
 

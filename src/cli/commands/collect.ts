@@ -1,7 +1,7 @@
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { buildCollectCommand } from '../../workflow/apply/commands.ts'
+import { buildCollectCommand } from '../../workflow/planning/commands.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'

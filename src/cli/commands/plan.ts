@@ -35,7 +35,7 @@ import { addSafetyFindings } from '../../workflow/observe/quorumGuard.ts'
 import { requireNoErrorFindings } from '../../workflow/observe/readHosts.ts'
 import { compilePlanOffline, type Observation } from '../../workflow/observe/observation.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
-import { planAgainstHosts } from '../../workflow/runs/livePlan.ts'
+import { planAgainstHosts } from '../../workflow/apply/livePlan.ts'
 
 export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly file: string

@@ -1,6 +1,6 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { repairCluster } from '../../workflow/repair/loop.ts'
-import type { RepairArgs, StageCommands } from '../../workflow/repair/runStage.ts'
+import type { RepairArgs, StageCommands } from '../../workflow/repair/request.ts'
 import { closeRun } from './abandon.ts'
 import { backup } from './backup.ts'
 import { restore } from './restore.ts'

@@ -1,11 +1,10 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
-import type { StoredFinding } from '../../plan/finding.ts'
-import type { Command } from './planFor.ts'
-import type { AnswerMemory } from '../../run/answerMemory.ts'
+import type { Command } from '../planning/command.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { PlanReport } from '../../views/planReport.ts'
+import type { ConclusionArgs } from '../runs/conclude.ts'
 import type { DisplayFlags } from '../runs/display.ts'
 import type { BackupChoice, ValidPlaybook } from '../observe/load.ts'
 import type { HostsRead } from '../observe/readHosts.ts'
@@ -14,7 +13,7 @@ import type { Recording } from '../runs/updateRecord.ts'
 import type { Continuation } from '../../plan/step.ts'
 
 /** Options shared by all commands that show a plan and run it. */
-export interface RunArgs extends DisplayFlags, BackupChoice {
+export interface RunArgs extends DisplayFlags, BackupChoice, ConclusionArgs {
   readonly dryRun: boolean
   readonly yes?: boolean
   readonly parallel: number
@@ -38,10 +37,6 @@ export interface RunArgs extends DisplayFlags, BackupChoice {
   readonly mergedCommit?: string
   /** Called with the plan before it is judged. */
   readonly onPlan?: (report: PlanReport) => void
-  /** Called with the risks that show only after the run. */
-  readonly onRisks?: (risks: readonly StoredFinding[]) => void
-  /** The answers that a repair has just got, which the plan does not ask for again. */
-  readonly memory?: AnswerMemory
   /** An earlier plan of the same command, whose findings are not printed again. */
   readonly shownBefore?: PlanReport | undefined
   /** Set if the plan is a stage of `runbook repair`. It must then leave healthy members alone, and only its summary is shown. */

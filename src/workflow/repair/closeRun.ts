@@ -14,7 +14,7 @@ import { connectToContinueRun } from '../runs/reconnect.ts'
 import { findReplacingRun, loadRun, type StoredRun } from '../runs/runFolder.ts'
 import { listHostsToLock, runLocked } from '../runs/runLocked.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
-import type { RepairArgs, StageCommands } from './runStage.ts'
+import type { RepairArgs, StageCommands } from './request.ts'
 
 /** Waits for the commands of a run, finishes its cleanups, and frees its hosts. Returns the run. */
 export async function closeRun(

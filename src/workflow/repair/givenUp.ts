@@ -7,7 +7,7 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import { labelMachine, isSameMachine } from '../../diagnosis/machines.ts'
 import { listSucceededMachines } from '../../diagnosis/successors.ts'
 import { listHostsDroppedByDtr } from '../../diagnosis/conditions.ts'
-import type { RepairSituation } from './runStage.ts'
+import type { RepairSituation } from './request.ts'
 
 export function listHostsGivenUpEarlier({
   playbook: { topology },

@@ -16,7 +16,7 @@ import { loadSavedPlan } from '../plans/planFile.ts'
 import { requireSamePlan } from '../runs/stale.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
-import { buildRecoverCommand } from '../apply/commands.ts'
+import { buildRecoverCommand } from '../planning/commands.ts'
 import { parseWithoutFlag } from '../observe/excludeHosts.ts'
 import { requireNamedSurvivor } from './consent.ts'
 

@@ -1,58 +1,15 @@
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import type { RecordCopies } from '../../diagnosis/record.ts'
 import { means } from '../../findings/finding.ts'
 import type { PlanReport } from '../../views/planReport.ts'
-import type { StatusReport } from '../../views/status.ts'
 import type { RunArgs } from '../apply/planRequest.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
 import { type Consent, needsConsentToLoss, requireConsent } from './consent.ts'
-import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
-import type { StoredRun } from '../runs/runFolder.ts'
 import { closeRun } from './closeRun.ts'
 import { converge } from './converge.ts'
 import { listForeseenStages, type Stage } from './stages.ts'
-import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { giveUpReplacedMachines, stopReturnedMachines } from './formerMachines.ts'
+import type { RepairArgs, RepairSituation, StageCommands } from './request.ts'
 import { runRecipe } from './runRecipe.ts'
-import type { ClusterAssessment } from '../status/assess.ts'
-
-export interface RepairArgs extends RunArgs {
-  readonly file: string
-  readonly yes: boolean
-  /** Comma-separated hosts and sites that may be given up. */
-  readonly giveUp?: string
-  /** Comma-separated backup sets that may be restored. A single one is restored in place of the best. */
-  readonly restore?: string
-  readonly survivor?: string
-  readonly out?: string
-  readonly plan?: string
-  readonly approvalsFrom?: string
-  readonly onClosed?: (run: StoredRun) => void
-}
-
-/** The cluster as `status` sees it, with the baseline toward which it is repaired. */
-export interface RepairSituation {
-  readonly assessment: ClusterAssessment
-  /** The same for the screen. No decision rests on it. */
-  readonly report: StatusReport
-  readonly playbook: ValidPlaybook
-  readonly diagnosis: Diagnosis
-  readonly copies: RecordCopies
-  /** The backup sets from which lost data would come back. */
-  readonly sources: readonly ListedBackup[]
-}
-
-type Command<Flags> = (args: Flags, io: Io) => Promise<number>
-
-/** The commands that some stages consist of. */
-export interface StageCommands {
-  readonly restore: Command<
-    RepairArgs & { readonly set: string; readonly volume?: string; readonly yesName: string }
-  >
-  readonly fetchBackups: Command<RepairArgs>
-  readonly abandon: Command<Pick<RepairArgs, 'runsDir' | 'yes' | 'nesting'> & { readonly run: string }>
-}
 
 export async function runRepairStage(
   stage: Stage,

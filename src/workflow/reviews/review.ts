@@ -35,7 +35,7 @@ import {
 } from './comment.ts'
 import { loadPlaybookToApply } from '../observe/load.ts'
 import { resolveCommit } from '../approvals/git.ts'
-import { planAgainstHosts } from '../runs/livePlan.ts'
+import { planAgainstHosts } from '../apply/livePlan.ts'
 import { requireNoErrorFindings } from '../observe/readHosts.ts'
 import { requireRunnablePlan } from '../apply/planGuards.ts'
 import { requireReviewsOrSignatures } from './reviews.ts'

@@ -9,10 +9,12 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
-import type { RunArgs } from '../apply/planRequest.ts'
+import type { StoredFinding } from '../../plan/finding.ts'
+import type { AnswerMemory } from '../../run/answerMemory.ts'
+import type { DisplayFlags } from './display.ts'
 import { listBadSnapshots } from '../backups/badSnapshots.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
-import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { type BackupChoice, loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import { replayJournal } from './openCommands.ts'
 import {
@@ -23,7 +25,12 @@ import {
   suggestCommandAfterRun,
 } from './runFolder.ts'
 
-type ConclusionArgs = Pick<RunArgs, 'nesting' | 'backupFolder' | 'onRisks' | 'memory'>
+export interface ConclusionArgs extends Pick<DisplayFlags, 'nesting'>, Pick<BackupChoice, 'backupFolder'> {
+  /** Called with the risks that show only after the run. */
+  readonly onRisks?: (risks: readonly StoredFinding[]) => void
+  /** The answers that a repair has just got, which the plan does not ask for again. */
+  readonly memory?: AnswerMemory
+}
 
 /** A mark for lost data ends when its volume or service is restored whole. */
 const PARTIAL_RESTORE_KINDS = ['restore.path', 'restore.repository', 'restore.images']

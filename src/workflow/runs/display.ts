@@ -12,7 +12,7 @@ import { createShortLogView } from '../../views/shortLog.ts'
 import { renderPlanHeader, renderPlanText } from '../../views/text.ts'
 import type { View } from '../../views/view.ts'
 import { withHangHints } from './hangHints.ts'
-import type { JournaledRun } from './job.ts'
+import type { JournaledRun, Nesting } from './job.ts'
 import { listOpenCommands } from './openCommands.ts'
 import { formatRunArgument } from './runFolder.ts'
 
@@ -26,18 +26,6 @@ export interface Display {
   stopTicking(): void
   /** Ends the display. Returns the first error that the view threw, if any. */
   close(): Promise<string | undefined>
-}
-
-/** Describes the command of which a run is only a part. */
-export interface Nesting {
-  /** True if more follows the run, as in a repair. It then prints a short summary, and suggests no next command. */
-  readonly isStage?: true | undefined
-  /** True if a stage prints only its costs and its result. */
-  readonly isBrief?: boolean | undefined
-  /** True within `ci apply`, whose run folder ends with the job. It says itself how to go on. */
-  readonly isPipeline?: true | undefined
-  /** The command to suggest instead of `resume`, if the run's folder is temporary, or the run is a stage of a repair. */
-  readonly insteadOfResume?: string | undefined
 }
 
 export interface DisplayFlags {

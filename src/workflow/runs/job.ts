@@ -9,9 +9,20 @@ import type { LeaseSnapshot } from '../../run/lease.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { RunReport } from '../../views/summary.ts'
-import type { Nesting } from './display.ts'
 import type { RunFolder } from './runFolder.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+
+/** Describes the command of which a run is only a part. */
+export interface Nesting {
+  /** True if more follows the run, as in a repair. It then prints a short summary, and suggests no next command. */
+  readonly isStage?: true | undefined
+  /** True if a stage prints only its costs and its result. */
+  readonly isBrief?: boolean | undefined
+  /** True within `ci apply`, whose run folder ends with the job. It says itself how to go on. */
+  readonly isPipeline?: true | undefined
+  /** The command to suggest instead of `resume`, if the run's folder is temporary, or the run is a stage of a repair. */
+  readonly insteadOfResume?: string | undefined
+}
 
 export interface JournaledRun {
   readonly plan: Plan

@@ -15,7 +15,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
     const consult = async () => {
       // Only a failed run needs these.
       const { inspectCluster } = await import('./observeCluster.ts')
-      const { judgeStoppedRun } = await import('../runs/judgeStoppedRun.ts')
+      const { judgeStoppedRun } = await import('../planning/judgeStoppedRun.ts')
       const { reportStatus } = await import('./statusReport.ts')
       const { renderShortStatus } = await import('../../views/statusScreen.ts')
       return inspectCluster(await loadValidPlaybook(file, quiet), quiet, async context => {

@@ -17,8 +17,9 @@ import {
   buildRecoverCommand,
   buildRestoreCommand,
   convergeCommand,
-} from '../apply/commands.ts'
-import { applyCommand, type Command, listErrors, planFor } from '../apply/planFor.ts'
+} from '../planning/commands.ts'
+import { applyCommand, listErrors, planFor } from '../planning/planFor.ts'
+import type { Command } from '../planning/command.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { lookOnConnection } from '../observe/look.ts'
 import { listDrift } from './drift.ts'

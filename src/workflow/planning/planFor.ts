@@ -1,43 +1,18 @@
 // Answers what a command would do. `apply`, `recover`, `restore`, `repair`, drills and the advice of `status` all ask here.
-import type { Product } from '../../compile/product.ts'
 import { listOptionalHosts } from '../../compile/usedHosts.ts'
 import type { Finding } from '../../findings/finding.ts'
-import type { HostName, Plan } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { HostName } from '../../plan/step.ts'
 import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { chooseRecipeToStartStoppedCluster } from '../../procedures/recover/startStoppedCluster.ts'
 import type { Planned } from '../observe/appliedPlaybook.ts'
 import { excludeHostsThatRestoreCanSpare, excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
 import { type Look, lookOnConnection } from '../observe/look.ts'
 import { excludeUnreachableHostsThatMayFail, listSkippedUnreachable } from '../observe/mayFail.ts'
 import type { Observation } from '../observe/observation.ts'
-import type { Purpose } from '../observe/readHosts.ts'
 import { warnOfUnseenCluster } from '../observe/unseen.ts'
-import type { PlanCommand } from '../runs/runFolder.ts'
+import type { Command } from './command.ts'
 import { planTowardBaseline } from './towardRecord.ts'
-
-/** A command that changes hosts, with all that decides its plan. */
-export interface Command {
-  /** The command as its run stores it. Undefined means `runbook apply`. */
-  readonly by?: PlanCommand
-  readonly purpose: Purpose
-  readonly products: readonly Product[]
-  /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
-  readonly optionalHosts?: (playbook: ValidPlaybook, plan: Plan) => readonly HostName[]
-  /** If true, unreachable hosts are skipped, provided that no step needs them. */
-  readonly skipsUnneededHosts?: true
-  readonly excludedHostsHelp?: string
-  /** Data with the secret references of steps that appear only once the hosts have answered. They are read in advance too. */
-  readonly alsoNeeded?: unknown
-  /** Lists the data of a restore's backup set that a topology has a place for. */
-  readonly listRestorable?: (topology: Topology) => readonly string[]
-  /** Tells whether a stopped cluster gets a plan that only starts it. The command is then planned again. */
-  readonly startsCluster?: (planned: Planned) => boolean
-  /** True for a stage of a repair, which is refused if it would change a healthy member. */
-  readonly sparesHealthyMembers?: boolean
-}
 
 /** The plan of a command, and its findings. `command` is the one that starts the cluster, if that has to come first. */
 export interface CommandPlan extends Planned {

@@ -22,7 +22,8 @@ import {
   convergeCommand,
   resetCommand,
 } from './commands.ts'
-import { applyCommand, type Command, listErrors, listMissingHosts, planFor } from './planFor.ts'
+import { applyCommand, listErrors, listMissingHosts, planFor } from './planFor.ts'
+import type { Command } from './command.ts'
 
 /** Returns the plan that a run's command would make now. */
 export async function planRunAgain(run: StartedRun, givenIo: Io): Promise<PlanTrial> {

@@ -4,12 +4,12 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Observation } from '../observe/observation.ts'
 import { requireReachable } from '../observe/readHosts.ts'
-import { applyCommand, planFor } from '../apply/planFor.ts'
+import { applyCommand, planFor } from '../planning/planFor.ts'
 import { lookAtHosts } from '../observe/look.ts'
 import { readCurrentFiles, type ShowFiles } from '../plans/currentFiles.ts'
-import { readRecentDurations } from './durations.ts'
+import { readRecentDurations } from '../runs/durations.ts'
 import { buildSavedPlan } from '../plans/planFile.ts'
-import { checkRepeatedSteps } from './repeatedSteps.ts'
+import { checkRepeatedSteps } from '../runs/repeatedSteps.ts'
 
 /** Plans a playbook against the real hosts, without changing them. The plan may have errors. */
 export async function planAgainstHosts(

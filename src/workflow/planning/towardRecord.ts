@@ -13,7 +13,7 @@ import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
 import type { Look } from '../observe/look.ts'
-import type { Command } from './planFor.ts'
+import type { Command } from './command.ts'
 
 const TOWARD_BASELINE: readonly Purpose[] = ['converge', 'recover', 'restore', 'backup', 'collect']
 

@@ -12,20 +12,20 @@ import { judgeRun, type RunEvidence, type RunState } from '../../diagnosis/run.t
 import { isUndo } from '../../plan/reversible.ts'
 import type { StepId } from '../../plan/step.ts'
 import { disconnectAfter } from '../observe/hostSessions.ts'
-import { isAbandoned } from './abandoned.ts'
-import { listLeasesInSnapshot } from './lock.ts'
-import { explainLostData, type ObservedPlaybook } from './lostData.ts'
-import { getUnfinishedWork, replayJournal } from './openCommands.ts'
-import { explainRepeatedFailure, findRepeatedEnding, hasPlaybookChanged } from './outdated.ts'
-import { connectToContinueRun, type RunConnection } from './reconnect.ts'
+import { isAbandoned } from '../runs/abandoned.ts'
+import { listLeasesInSnapshot } from '../runs/lock.ts'
+import { explainLostData, type ObservedPlaybook } from '../runs/lostData.ts'
+import { getUnfinishedWork, replayJournal } from '../runs/openCommands.ts'
+import { explainRepeatedFailure, findRepeatedEnding, hasPlaybookChanged } from '../runs/outdated.ts'
+import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import {
   explainChangedFile,
   explainEditedSteps,
   explainNewDisk,
   readFolderEvidence,
   readHostEvidence,
-} from './runEvidence.ts'
-import type { StoredRun } from './runFolder.ts'
+} from '../runs/runEvidence.ts'
+import type { StoredRun } from '../runs/runFolder.ts'
 
 export type DiagnosedCluster = ObservedPlaybook & { readonly diagnosis: Diagnosis }
 
@@ -123,7 +123,7 @@ async function addSignsOfNewPlan(
     ? isDeepStrictEqual(origin.set ?? [], cluster.playbook.set) && !signs.namedRestore?.isDataBack
     : findNextLoss(plan, rest) !== undefined
   if (!isOutdated && !(state.is === 'resumable' && canCompare)) return signs
-  const { isAccepted, newPlan } = await (await import('../apply/planAgain.ts')).planRunAgain(run, io)
+  const { isAccepted, newPlan } = await (await import('./planAgain.ts')).planRunAgain(run, io)
   const blocked =
     signs.blocked ??
     explainChangedTarget(plan, rest, newPlan) ??

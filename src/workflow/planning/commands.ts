@@ -11,7 +11,7 @@ import { hasSnapshots, type RestoreSource } from '../../procedures/restore/steps
 import { listRestorableData } from '../../procedures/restore/summary.ts'
 import { listProductsForBackup } from '../backups/backups.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import type { Command } from './planFor.ts'
+import type { Command } from './command.ts'
 
 /** Starts what is stopped and sets up what is missing: the steps of `apply` that change no healthy member. */
 export const convergeCommand: Command = {
