@@ -5,6 +5,7 @@ import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { KindName } from '../plan/names.gen.ts'
 import { BE_SKIPPED, forecastPlan } from '../plan/forecast.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
+import { getWorkOfId } from '../plan/stepId.ts'
 import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
 import { type BackupSet, nameStorage, isOfSwarm } from '../products/backupSets/backupSet.ts'
@@ -108,8 +109,8 @@ function mayRunStepOfKinds(plan: Plan, facts: Facts, kinds: readonly KindName[])
 }
 
 function hasPostponedStepOfKinds({ without: excludedHosts }: Plan, kinds: readonly KindName[]): boolean {
-  const postponedStepIds = excludedHosts?.left.map(({ step }) => step) ?? []
-  return postponedStepIds.some(id => kinds.some(kind => id.startsWith(`${kind}@`)))
+  const postponedWork = excludedHosts?.left.map(({ step }) => getWorkOfId(step)) ?? []
+  return kinds.some(kind => postponedWork.includes(kind))
 }
 
 function findLostSwarmToRestore(

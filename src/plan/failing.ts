@@ -2,6 +2,7 @@ import { filterStepsKeepingDependencies } from './dependencies.ts'
 import { comesFromPlaybook } from './only.ts'
 import { isUndo } from './reversible.ts'
 import type { HostName, Plan, Step, StepId } from './step.ts'
+import { stepIdWithoutHost } from './stepId.ts'
 import { createExcludedHostDependencyFinder } from './without.ts'
 
 /** Tracks the failed hosts of step groups that tolerate some failures (`mayFail`). */
@@ -59,9 +60,4 @@ export function listContinuableSteps(
       bypassed.set(step.id, dependencies)
   }
   return continuable
-}
-
-/** Returns 'step.file:release' for 'step.file@w1:release'. */
-export function stepIdWithoutHost({ id }: Step): string {
-  return id.replace(/@[^:]*/, '')
 }

@@ -4,6 +4,7 @@ import { factKey, type Facts } from './fact.ts'
 import { comesFromPlaybook } from './only.ts'
 import { countNeededMembers } from './quorum.ts'
 import type { Check, HostName, Plan, Quorum, Step, StepId, Voter } from './step.ts'
+import { getWorkOfId } from './stepId.ts'
 
 /** A cluster that has no majority without the excluded hosts, together with a planned step that would affect its members. */
 export interface EndangeredQuorum {
@@ -57,7 +58,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const isMet = (step: Step): boolean => isGoalMet(step, facts) && !awaitsExcludedPeer(step)
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : findSkipReason(step)]))
   const runnableSteps = plan.steps.filter(step => reasons.get(step.id) === undefined)
-  const runnableByPrefix = Map.groupBy(runnableSteps, stepIdPrefix)
+  const runnableByPrefix = Map.groupBy(runnableSteps, ({ id }) => getWorkOfId(id))
   const skipped = new Map<StepId, string>()
   /** Maps a removed step to the steps that its dependents wait for instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()
@@ -86,7 +87,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
     if (blocker !== undefined && reasons.get(step.id) === undefined) blockers.set(step.id, blocker)
     if (only !== undefined && !comesFromPlaybook(step)) ignored.set(step.id, transitive)
     const runnableSiblings =
-      (runnableByPrefix.get(stepIdPrefix(step))?.length ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
+      (runnableByPrefix.get(getWorkOfId(step.id))?.length ?? 0) - (reasons.get(step.id) === undefined ? 1 : 0)
     if (runnableSiblings > 0 && blocker === undefined) bypassed.set(step.id, dependencies)
   }
   const without = summarizeExcludedHostsAndSkippedSteps(plan, excluded, skipped)
@@ -153,14 +154,6 @@ export function createExcludedHostDependencyFinder(
     }
     return undefined
   }
-}
-
-/**
- * Returns a step's id without its host, such as 'web.join' for 'web.join@web-2'. This identifies the same work on all hosts.
- * The step's `kind` is not suitable for that, because it can vary with the state of the host.
- */
-function stepIdPrefix({ id }: Step): string {
-  return id.split('@')[0] ?? id
 }
 
 /**

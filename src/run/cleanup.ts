@@ -2,7 +2,7 @@
  * Runs the `rescue` and `always` steps of groups that a failure or a stop request has cut short. The journal gets the list of
  * these steps first, so a resume finishes the same cleanup. The scheduler runs the `always` steps of all other groups.
  */
-import { stepIdWithoutHost } from '../plan/failing.ts'
+import { stepIdWithoutHost } from '../plan/stepId.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import { findDueCleanup } from './dueCleanup.ts'
 import type { Recorder } from './recorder.ts'

@@ -1,6 +1,6 @@
 /** Explains a failure that the order across hosts may have caused: a step has waited for a host that was waiting for it. */
 import { isPlaybookAction } from '../plan/effects.ts'
-import { stepIdWithoutHost } from '../plan/failing.ts'
+import { stepIdWithoutHost } from '../plan/stepId.ts'
 import type { Plan, Step } from '../plan/step.ts'
 import type { Failure } from '../run/event.ts'
 import type { Run } from '../run/fold.ts'

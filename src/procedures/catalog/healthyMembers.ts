@@ -10,6 +10,7 @@ import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts
 import { forecastPlan } from '../../plan/forecast.ts'
 import { findQuorumBreakingSteps } from '../../plan/majority.ts'
 import type { Plan, Step, HostName } from '../../plan/step.ts'
+import { isAbout, stepIdWithoutHost } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type Context, type Product, type StepPlanner, withPlanner } from '../../compile/product.ts'
 import type { Member } from '../../compile/member.ts'
@@ -120,13 +121,13 @@ function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean
   if (step.kind === 'step.firewall' && admitsHost(step, listBrokenHosts(topology, facts), topology))
     return false
   const reaches = comesFromPlaybook(step) ? 'its host' : getEffects(step).reaches
-  const isAbout = (name: string | undefined): boolean => step.id.endsWith(`:${name}`)
   if (reaches === 'all managers') return true
-  if (reaches === 'its stack') return listStacksThatRepairMustNotDeploy(topology, facts).some(isAbout)
+  if (reaches === 'its stack')
+    return listStacksThatRepairMustNotDeploy(topology, facts).some(name => isAbout(step, name))
   if (reaches === undefined || listBrokenHosts(topology, facts).includes(step.host)) return false
   const isSpared =
     step.kind === 'service.bootstrap' ? (member: Member) => member.mayFailDueToEdit : isLeftAlone
-  const isOfSparedService = (member: Member) => isSpared(member) && isAbout(member.group?.name)
+  const isOfSparedService = (member: Member) => isSpared(member) && isAbout(step, member.group?.name)
   return reaches === 'its host' || listMembers(topology, facts).some(isOfSparedService)
 }
 
@@ -141,11 +142,10 @@ function listEditsOfStoppedMembers(steps: readonly Step[], { topology, facts }: 
       /^step\.(file|template|line|block|replace)$/.test(kind) &&
       goal.some(check => lookUpAnswer(check, facts) && !checkHolds(check, facts)),
   )
-  const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}:`, ':')
   const edits = changes
     .filter(({ host }) => !listBrokenHosts(topology, facts).includes(host))
-    .map(withoutHost)
-  return changes.filter(step => stopped.includes(step.host) && edits.includes(withoutHost(step)))
+    .map(stepIdWithoutHost)
+  return changes.filter(step => stopped.includes(step.host) && edits.includes(stepIdWithoutHost(step)))
 }
 
 /** The limits of the filter in a restore, which needs some of the steps that another repair leaves out. */

@@ -4,6 +4,7 @@ import { lockableHosts } from '../../compile/usedHosts.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Step } from '../../plan/step.ts'
+import { getSubject } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { emptyShareScript } from '../../products/copy/scripts.ts'
@@ -84,8 +85,8 @@ function adaptToCopy(product: Product, source: RestoreSource): Product {
 
 /** A folder that the plan has found empty may be the original's share by now, since any custom step can mount one. */
 function withShareChecked(step: Step): readonly Step[] {
-  const { id, kind, host, needs, notes = [] } = step
-  const folder = id.slice(`${kind}@${host}:`.length)
+  const { kind, host, needs, notes = [] } = step
+  const folder = getSubject(step)
   if (kind !== 'volume.restore' || !isFolder(folder) || notes.some(note => note.includes(SET_ASIDE)))
     return [step]
   const check: Step = {

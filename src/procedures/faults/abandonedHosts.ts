@@ -1,6 +1,7 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { execOp } from '../../os/steps.ts'
 import type { HostName, Plan, Step, StepId } from '../../plan/step.ts'
+import { getWorkOfId } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { giveUpScript } from './scripts.ts'
 
@@ -21,7 +22,7 @@ const clusterRebuildsByStepKind: Record<string, ClusterRebuild> = {
 /** True if the step rebuilds a cluster from one member. Once such a step has started, the old members must stay switched off. */
 export function startsNewCluster(step: StepId): boolean {
   // A journal's events have only the id. The id of these steps is KIND@HOST.
-  return Object.hasOwn(clusterRebuildsByStepKind, step.split('@')[0] ?? step)
+  return Object.hasOwn(clusterRebuildsByStepKind, getWorkOfId(step))
 }
 
 /**

@@ -7,6 +7,7 @@ import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { type Finding, selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Step } from '../../plan/step.ts'
+import { isAbout } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isBackedUp } from '../../products/volumes/declared.ts'
 import { listStepEntries } from '../../steps/entries.ts'
@@ -76,6 +77,6 @@ export function buildRejoinSteps(
     return planWithoutUpgrades(context)
   })
   const oldNodes = findNodesToRemove(topology, facts).filter(({ name }) => workers.includes(name))
-  const removesOldNode = (step: Step): boolean => oldNodes.some(node => step.id.endsWith(`:${node.id}`))
+  const removesOldNode = (step: Step): boolean => oldNodes.some(node => isAbout(step, node.id))
   return steps.filter(step => workers.includes(step.host) || removesOldNode(step))
 }

@@ -7,6 +7,7 @@ import { getOwn } from '../../plan/collections.ts'
 import { chainSteps, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { factQuery, type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
+import { isAbout } from '../../plan/stepId.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
@@ -204,12 +205,11 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
     return { ...stack, stopped: Object.fromEntries(held.map(one => [one.key, buildHeldLabel(one)])) }
   })
   const steps = withRecordOfVolumes(convergeStacks)({ ...context, topology: { ...topology, stacks } })
-  const belongsTo = ({ id }: Step, { name }: StackSpec): boolean => id.endsWith(`:${name}`)
   const finishes = steps.filter(
-    step => step.kind === 'stack.wait' && stacks.some(stack => stack.stopped && belongsTo(step, stack)),
+    step => step.kind === 'stack.wait' && stacks.some(stack => stack.stopped && isAbout(step, stack.name)),
   )
   const isDeployment = (step: Step): boolean =>
-    !finishes.includes(step) && !unsafeStacks.some(stack => belongsTo(step, stack))
+    !finishes.includes(step) && !unsafeStacks.some(stack => isAbout(step, stack.name))
   return { deployments: filterStepsKeepingDependencies(steps, isDeployment), finishes }
 }
 

@@ -6,6 +6,7 @@ import { getProperty } from '../../os/text.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName, FactRef, Step } from '../../plan/step.ts'
+import { isAbout } from '../../plan/stepId.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildRegistryHostChecks } from '../../products/registry/desiredState.ts'
@@ -106,12 +107,13 @@ export function listRenewableSections(topology: Topology, facts: Facts): readonl
 }
 
 /** True if all that a step changes is a certificate that is ending. */
-export function renewsEndingCertificate({ id, kind, host }: Step, topology: Topology, facts: Facts): boolean {
+export function renewsEndingCertificate(step: Step, topology: Topology, facts: Facts): boolean {
+  const { kind, host } = step
   if (kind === 'registry.member') return listMembersToRenew(topology, facts).includes(host)
   if (kind === 'ucp.recertify') return listRenewableSections(topology, facts).includes('ucp')
   return (
     kind === 'dtr.reconfigure' &&
-    id.endsWith(':front') &&
+    isAbout(step, 'front') &&
     listRenewableSections(topology, facts).includes('dtr')
   )
 }

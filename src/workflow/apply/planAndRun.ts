@@ -8,6 +8,7 @@ import { RETIRE_NODE } from '../../diagnosis/machineRemedies.ts'
 import { means } from '../../findings/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import { serializeSavedPlan } from '../../plan/saved.ts'
+import { getHostOfId } from '../../plan/stepId.ts'
 import { collapseNotesAndKnownWarnings } from '../../views/findings.ts'
 import { renderStageHeader } from '../../views/text.ts'
 import { readCurrentFiles } from '../plans/currentFiles.ts'
@@ -176,9 +177,8 @@ function reportSkippedHosts({ request, hosts, args, io }: PlannedRun, exitCode: 
   )
   // A restore has done its work, unless it has left out a step on another host. A repair sees to that in its next stage.
   const { left = [] } = hosts.observation.plan.without ?? {}
-  const isOfSkippedHost = ({ step }: (typeof left)[number]) =>
-    skippedHosts.includes(/@([^:]+)/.exec(step)?.[1] ?? '')
-  return request.command.by?.verb === 'restore' && (args.stage || left.every(isOfSkippedHost))
+  const leftOnlyOnSkippedHosts = left.every(({ step }) => skippedHosts.includes(getHostOfId(step)))
+  return request.command.by?.verb === 'restore' && (args.stage || leftOnlyOnSkippedHosts)
     ? exits.ok
     : exits.failed
 }

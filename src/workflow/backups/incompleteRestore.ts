@@ -3,6 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { COPY_DIFFERS } from '../../findings/volumes.ts'
+import { getSubject } from '../../plan/stepId.ts'
 import { NOT_WHOLE } from '../../products/backupSets/trials.ts'
 import { findWarningCode } from '../../run/outputLines.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -18,7 +19,7 @@ export async function noteIncompleteVolumes(
   const started = new Set(events.flatMap(event => (event.kind === 'op-started' ? event.step : [])))
   const restored = plan.steps
     .filter(({ id, kind }) => kind === 'volume.restore' && started.has(id))
-    .map(({ id }) => ({ id, part: `volume ${id.slice(id.indexOf(':') + 1)}` }))
+    .map(step => ({ id: step.id, part: `volume ${getSubject(step)}` }))
   if (restored.length === 0) return undefined
   const tellsOfLoss = (line: string): boolean =>
     findWarningCode(line) === COPY_DIFFERS && line.includes(NOT_WHOLE)

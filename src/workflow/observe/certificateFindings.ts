@@ -48,8 +48,7 @@ function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonl
   const isJoining = (manager: string): boolean =>
     newcomers.includes(manager) &&
     steps.some(
-      ({ id, kind }) =>
-        (kind === 'ucp.joinManager' || kind === 'swarm.promote') && id.endsWith(`@${manager}`),
+      ({ kind, host }) => (kind === 'ucp.joinManager' || kind === 'swarm.promote') && host === manager,
     )
   return { ...topology, ucp: { ...ucp, managers: ucp.managers.filter(manager => !isJoining(manager)) } }
 }

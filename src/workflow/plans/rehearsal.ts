@@ -12,6 +12,7 @@ import { forecastPlan } from '../../plan/forecast.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
 import type { FactSource } from '../../plan/saved.ts'
 import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
+import { stepIdWithoutHost } from '../../plan/stepId.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { simulators } from '../../procedures/catalog/simulators.ts'
 import { createRedact } from '../../run/redact.ts'
@@ -98,9 +99,8 @@ async function applyEarlierPlaybook(
   plan: Plan,
   bare: Simulation,
 ): Promise<Omit<SimulatedHosts, 'from'>> {
-  const getIdWithoutHost = ({ id, host }: Step): string => id.replace(`@${host}`, '')
   const skipped = new Set<string>()
-  const isSkipped = (step: Step): boolean => skipped.has(getIdWithoutHost(step))
+  const isSkipped = (step: Step): boolean => skipped.has(stepIdWithoutHost(step))
   const unsimulatedIds = new Set(simulateCustomCommands(plan, simulators, bare).taken)
   for (let simulation = bare; ;) {
     const steps = plan.steps.map(step =>
@@ -134,7 +134,7 @@ async function applyEarlierPlaybook(
         help,
       )
     }
-    for (const step of failed) skipped.add(getIdWithoutHost(step))
+    for (const step of failed) skipped.add(stepIdWithoutHost(step))
   }
 }
 

@@ -3,6 +3,7 @@ import type { UnfinishedWork } from '../../diagnosis/restOfRun.ts'
 import { planDigest } from '../../plan/canonical.ts'
 import { showOp } from '../../plan/show.ts'
 import type { HostName, Step, Plan, StepId } from '../../plan/step.ts'
+import { stepIdWithoutHost } from '../../plan/stepId.ts'
 import { findDueCleanup } from '../../run/dueCleanup.ts'
 import { applyEvents, createRunState, type Run, type StepRun } from '../../run/fold.ts'
 import { readJournal } from '../../run/journal.ts'
@@ -84,13 +85,12 @@ export function wouldApplyRepeatWork(plan: Plan, journal: Run): boolean {
 
 /** Lists the finished custom steps that have changed a host, and that a new `apply` must therefore not repeat unasked. */
 export function listFinishedChanges(plan: Plan, journal: Run): readonly Step[] {
-  const withoutHost = ({ id, host }: Step): string => id.replace(`@${host}:`, ':')
-  const measurements = new Set(listFailedMeasurements(plan, journal).map(withoutHost))
+  const measurements = new Set(listFailedMeasurements(plan, journal).map(stepIdWithoutHost))
   return listFinishedCustomSteps(plan, journal).filter(
     step =>
       journal.steps.get(step.id)?.how !== 'already' &&
       !PASSIVE_STEP_KINDS.includes(step.kind) &&
-      !measurements.has(withoutHost(step)),
+      !measurements.has(stepIdWithoutHost(step)),
   )
 }
 

@@ -1,6 +1,7 @@
 // The ways out of a restore in which a volume has failed. If its backup set is at fault, a resume only repeats the failure.
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Step, Value } from '../../plan/step.ts'
+import { getSubject } from '../../plan/stepId.ts'
 import type { RunReport } from '../../views/summary.ts'
 import type { PlanWithOrigin } from './runFolder.ts'
 
@@ -20,7 +21,7 @@ export function adviseIfVolumeRestoreFailed(
   const failed = unrestored.find(({ id }) => run.steps.get(id)?.failure?.why === 'exit')
   if (!failed || by?.verb !== 'restore') return undefined
   const formatRestore = (steps: readonly Step[], backup: string | undefined): string => {
-    const volume = steps.map(({ id }) => id.slice(id.indexOf(':') + 1))
+    const volume = steps.map(getSubject)
     return formatCommand({ verb: 'restore', file, flags: { backup, volume, to: by.only?.to } })
   }
   const later = unrestored.filter(step => step !== failed)
