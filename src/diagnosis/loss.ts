@@ -2,8 +2,8 @@ import { getClusterSectionName, listClusterManagers } from '../compile/clusterSp
 import { objectOrEmpty } from '../os/text.ts'
 import { checkHolds } from '../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import { listStepsThatMayRun } from '../plan/forecast.ts'
 import type { KindName } from '../plan/names.gen.ts'
-import { BE_SKIPPED, forecastPlan } from '../plan/forecast.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
 import { getWorkOfId } from '../plan/stepId.ts'
 import type { RegistrySpec, Topology } from '../playbook/topology.ts'
@@ -98,14 +98,9 @@ function listQueriesWhetherStorageHasImages(
 
 /** True if the plan would hide the loss. Steps that it leaves out for a host count too: a plan that is resumed may have them. */
 export function wouldHideLoss({ kindsThatHideIt, part }: Loss, plan: Plan, facts: Facts): boolean {
-  if (mayRunStepOfKinds(plan, facts, kindsThatHideIt)) return true
+  if (listStepsThatMayRun(plan, facts).some(({ kind }) => kindsThatHideIt.includes(kind))) return true
   const mayResumeRunPostponedSteps = part === 'openRegistry'
   return mayResumeRunPostponedSteps && hasPostponedStepOfKinds(plan, kindsThatHideIt)
-}
-
-function mayRunStepOfKinds(plan: Plan, facts: Facts, kinds: readonly KindName[]): boolean {
-  const forecasts = forecastPlan(plan, facts)
-  return plan.steps.some(({ kind }, index) => kinds.includes(kind) && forecasts[index]?.will !== BE_SKIPPED)
 }
 
 function hasPostponedStepOfKinds({ without: excludedHosts }: Plan, kinds: readonly KindName[]): boolean {

@@ -1,5 +1,6 @@
 /** The one gate for queries without an answer. A guard returns its objections, so one that knows nothing would agree. */
 
+import { listStepsThatMayRun } from '../plan/forecast.ts'
 import type { FactName } from '../plan/names.gen.ts'
 import type { FactRef, HostName, Plan, Step } from '../plan/step.ts'
 import { type Facts, factKey } from '../plan/fact.ts'
@@ -7,7 +8,6 @@ import { type Finding, createFinding } from '../findings/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { diagnoseHost, isEngineStopped } from './hosts.ts'
 import { downgradeAcceptedFindings } from '../compile/accept.ts'
-import { forecastPlan } from '../plan/forecast.ts'
 import { getEffects, isRemoval } from '../products/stepEffects.ts'
 import { hasFailedToReadSharedStorage } from './storage.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
@@ -96,10 +96,7 @@ export function checkQueriesAnswered(
   unanswered: readonly UnansweredQuery[],
 ): readonly Finding[] {
   if (unanswered.length === 0) return []
-  const forecasts = forecastPlan(plan, facts)
-  const work = plan.steps.filter(
-    ({ run }, i) => forecasts[i]?.will !== 'hold' && run.some(op => !('await' in op)),
-  )
+  const work = listStepsThatMayRun(plan, facts).filter(({ run }) => run.some(op => !('await' in op)))
   // The goal of an irreversible step is a guard too: it tells that the step is not needed.
   const irreversible = work.filter(step => step.risk === 'irreversible' && !comesFromPlaybook(step))
   const goalKeys = irreversible.flatMap(({ goal }) => goal.map(factKey))

@@ -8,6 +8,12 @@ export function chainSteps(needsOfFirstStep: readonly StepId[], steps: readonly 
   })
 }
 
+/** Returns the needs of a step that follows a sequence: its last step, or `otherwise` if it is empty. */
+export function afterLast(steps: readonly Step[], otherwise: readonly StepId[] = []): readonly StepId[] {
+  const last = steps.at(-1)
+  return last ? [last.id] : otherwise
+}
+
 /** Filters steps. A step that depended on a dropped step inherits that step's dependencies. */
 export function filterStepsKeepingDependencies(
   steps: readonly Step[],

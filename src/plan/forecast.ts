@@ -38,6 +38,12 @@ const NOT_THERE = null
  */
 export const forecastPlan = cacheByPair(forecastSteps)
 
+/** Lists the steps that will or may run: all but those whose work is done already. */
+export function listStepsThatMayRun(plan: Plan, facts: Facts): readonly Step[] {
+  const forecasts = forecastPlan(plan, facts)
+  return plan.steps.filter((_, i) => forecasts[i]?.will !== BE_SKIPPED)
+}
+
 function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
   const expectedFacts = new Map(facts)
   const partlyKnownKeys = new Set<string>()

@@ -7,7 +7,7 @@ import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import { findQuorumBreakingSteps } from '../../plan/majority.ts'
 import type { Plan, Step, HostName } from '../../plan/step.ts'
 import { isAbout, stepIdWithoutHost } from '../../plan/stepId.ts'
@@ -248,8 +248,7 @@ function withoutDrains(topology: Topology, hosts: readonly HostName[]): Topology
 
 /** Refuses the pending steps that break the law. A playbook's `accept:` does not lift it. */
 export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topology): readonly Finding[] {
-  const forecasts = forecastPlan(plan, facts)
-  const pending = plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  const pending = listStepsThatMayRun(plan, facts)
   const restored = pending.map(step => getEffects(step).restores)
   const isAboutBrokenMember = (step: Step): boolean => {
     const { changes, removes } = getEffects(step)

@@ -1,6 +1,6 @@
 import type { Facts } from '../../plan/fact.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import { sortByDependencies } from '../../plan/order.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
@@ -12,7 +12,5 @@ export function listPendingSteps(
 ): readonly Step[] {
   const steps = sortByDependencies(all)
   const from = { playbook: '', facts: '' }
-  const forecasts = forecastPlan({ format: 'runbook.plan/1', name, from, hosts, quorums: [], steps }, facts)
-  const willGoalBeMetAlready = (i: number): boolean => forecasts[i]?.will === 'hold'
-  return steps.filter((_, i) => !willGoalBeMetAlready(i))
+  return listStepsThatMayRun({ format: 'runbook.plan/1', name, from, hosts, quorums: [], steps }, facts)
 }

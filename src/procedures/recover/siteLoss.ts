@@ -5,6 +5,7 @@ import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { chooseSurvivingManager } from '../../diagnosis/survivingManager.ts'
+import { afterLast } from '../../plan/dependencies.ts'
 import { isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { buildRemoveLostNodesStep } from '../apply/swarm/forceNewCluster.ts'
@@ -64,7 +65,7 @@ function planReplicasThenTheirNodes(lost: readonly HostName[]): StepPlanner {
     const host = needsNewManagerCluster(recovery) ? chooseSurvivingManager(recovery) : undefined
     const nodes = lost.filter(one => context.topology.roles['dtr']?.includes(one))
     if (host === undefined || nodes.length === 0) return steps
-    const needs = steps.length > 0 ? steps.slice(-1).map(({ id }) => id) : context.after
+    const needs = afterLast(steps, context.after)
     const removal = buildRemoveLostNodesStep(
       { topology: withoutLostHosts(context.topology, lost), host },
       nodes,

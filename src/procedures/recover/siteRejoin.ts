@@ -15,7 +15,12 @@ import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
-import { chainSteps, filterStepsByKind, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import {
+  chainSteps,
+  filterStepsByKind,
+  filterStepsKeepingDependencies,
+  afterLast,
+} from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
@@ -92,14 +97,13 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       return i === 0 ? { ...step, run: [...othersToStop.map(buildStopEngineOp), ...step.run] } : step
     })
     const managerSteps = chainSteps(after, [...removalSteps, ...rejoinSteps])
-    const lastRejoin = managerSteps.at(-1)
     const clusterSteps = planCluster({
       ...context,
       topology: {
         ...topology,
         [section]: { ...spec, managers: spec.managers.filter(host => !removed.includes(host)) },
       },
-      after: lastRejoin ? [lastRejoin.id] : after,
+      after: afterLast(managerSteps, after),
     })
     const listedHosts = listSwarmNodes(spec, facts).flatMap(({ hostname }) =>
       wasGivenUp(facts, hostname) ? [] : hostname,

@@ -7,8 +7,8 @@ import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagno
 import { createFinding, type Finding, selectApplyFindingsRelevantTo, means } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
+import { afterLast, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { Step, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
@@ -282,11 +282,10 @@ function restoreImagesOfSurvivingDtr(
   const hasMarker = ({ host }: ReplicaSpec): boolean =>
     target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
   if (!hasUcpSurvived(topology, facts, source.set) && dtrTopology.dtr.replicas.some(hasMarker)) return []
-  const last = dtrSteps.at(-1)
   // Without steps that start a replica, only a path of the host is sure to be mounted.
-  if (!last && topology.storage.kind !== 'path') return []
+  if (dtrSteps.length === 0 && topology.storage.kind !== 'path') return []
   const replica = chooseContactReplica(dtrTopology, facts)
-  return buildRestoreImageSteps(context, source, replica, last ? [last.id] : after)
+  return buildRestoreImageSteps(context, source, replica, afterLast(dtrSteps, after))
 }
 
 const isAddressConflict = (topology: Topology, finding: Finding): boolean =>

@@ -4,6 +4,7 @@ import type { Context, StepPlanner } from '../../compile/product.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseDtrHealth } from '../../diagnosis/dtrVerdict.ts'
 import { checkHolds } from '../../plan/check.ts'
+import { afterLast } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
@@ -114,10 +115,9 @@ export const replaceDtrInstall: StepReplacer = (context, source, step) => {
   const restored = buildRestoreDtrStep(context, source, step)
   const replica = context.topology.dtr?.replicas.find(spec => spec.host === step.host)
   const steps = withNfsExport(context, restored)
-  const needs = steps.slice(-1).map(({ id }) => id)
   const images =
     replica && !mustSkipImageSnapshotRestore(context.topology, context.facts, source)
-      ? buildRestoreImageSteps(context, source, replica, needs)
+      ? buildRestoreImageSteps(context, source, replica, afterLast(steps))
       : []
   return [...steps, ...images]
 }

@@ -1,6 +1,6 @@
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { CERTIFICATE_SECTIONS, checkCustomCertificates } from './certificates.ts'
@@ -22,8 +22,7 @@ export function addCertificateFindings<S extends Pick<Observation, 'plan' | 'fac
     availableSecrets.has(reference) ? secret?.(reference) : undefined
   const findings = checkCustomCertificates(topology, folder, lookUpSecret)
   if (findings.length === 0) return observed
-  const forecasts = forecastPlan(observed.plan, observed.facts)
-  const pendingSteps = observed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  const pendingSteps = listStepsThatMayRun(observed.plan, observed.facts)
   const pendingText = JSON.stringify(pendingSteps)
   const topologyBeforeJoins = withoutJoiningManagers(topology, observed.facts, pendingSteps)
   const findingsBeforeJoins = checkCustomCertificates(topologyBeforeJoins, folder, lookUpSecret)

@@ -4,9 +4,8 @@ import { listMissingData } from '../../diagnosis/dataItems.ts'
 import { findLosses, listQueriesToDetectRegistryLoss, wouldHideLoss } from '../../diagnosis/loss.ts'
 import { createFinding } from '../../findings/finding.ts'
 import { SETS_NOT_FETCHED } from '../../findings/restore.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import { listRepositoryMounts } from '../../procedures/backup/restic.ts'
-import { listPendingSteps } from '../../views/overview.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -52,10 +51,7 @@ export async function addUnfetchedSets(
     const warning = createFinding(SETS_NOT_FETCHED, ['backup', 'restic'], message, NEWER_SETS_HELP)
     return { ...observation, findings: [...findings, warning] }
   }
-  const dueMounts = listRepositoryMounts(
-    topology,
-    listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) }),
-  )
+  const dueMounts = listRepositoryMounts(topology, listStepsThatMayRun(plan, facts))
   const isAbsent = listing.is === 'absent' && dueMounts.length === 0
   const finding = createFinding(
     SETS_NOT_FETCHED,

@@ -1,7 +1,7 @@
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { factKey } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { showValue } from '../../plan/show.ts'
 import type { FactRef, Step, StepId, Value } from '../../plan/step.ts'
@@ -18,7 +18,6 @@ import {
   isWorldReadableMode,
 } from '../../views/fileChange.ts'
 import { maskOldText } from '../../views/masked.ts'
-import { listPendingSteps } from '../../views/overview.ts'
 import type { Observation } from '../observe/observation.ts'
 
 interface PlannedFile {
@@ -47,7 +46,7 @@ export async function readCurrentFiles(
   sessions: Sessions,
 ): Promise<ShowFiles> {
   const { plan } = observation
-  const pendingSteps = listPendingSteps({ plan, forecasts: forecastPlan(plan, observation.facts) })
+  const pendingSteps = listStepsThatMayRun(plan, observation.facts)
   const files = pendingSteps.flatMap(step => listPlannedFiles(step, observation, runtime))
   const edits = pendingSteps.flatMap(step => {
     const check = findLineEditCheck(step)

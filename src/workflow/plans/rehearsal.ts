@@ -6,9 +6,9 @@ import { means } from '../../findings/finding.ts'
 import { createBareSimulation } from '../../os/bareHost.ts'
 import { getProperty } from '../../os/text.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import { isIpAddress, isSameIp } from '../../plan/ip.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
 import type { FactSource } from '../../plan/saved.ts'
 import type { Check, Digest, Json, Plan, Step } from '../../plan/step.ts'
@@ -244,7 +244,7 @@ export async function rehearsePlan(
 }
 
 function listPendingStepIds({ plan, facts }: Observation): readonly string[] {
-  return forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step))
+  return listStepsThatMayRun(plan, facts).map(({ id }) => id)
 }
 
 function describeStepDifference(extraSteps: readonly string[], missingSteps: readonly string[]): string {

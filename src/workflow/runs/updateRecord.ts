@@ -18,13 +18,12 @@ import {
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ClusterSections } from '../../diagnosis/clusterSections.ts'
 import { pickStackManager } from '../../procedures/apply/stacks/observation.ts'
 import { formerStacksQuery } from '../../products/stacks/liveStack.ts'
 import type { Sessions } from '../../run/runtime.ts'
-import { listPendingSteps } from '../../views/overview.ts'
 import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import { readHeadCommit } from '../observe/headCommit.ts'
 import { writeNote } from '../observe/knownLoss.ts'
@@ -108,7 +107,7 @@ function forecastSettingsAfterPartialRun(
   record: ClusterRecord | undefined,
   { plan, facts }: Observation,
 ) {
-  const pendingSteps = listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) })
+  const pendingSteps = listStepsThatMayRun(plan, facts)
   const willRunChange = (product: string) => pendingSteps.some(({ id }) => id.startsWith(`${product}.`))
   const settingsBeforeRun = record?.applied?.sections ?? settingsByProduct
   const newSettings = Object.entries(settingsByProduct).filter(([product]) => willRunChange(product))

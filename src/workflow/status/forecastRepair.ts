@@ -1,12 +1,11 @@
 import type { Repair } from '../../diagnosis/remedies.ts'
 import { type Finding, means } from '../../findings/finding.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipes.ts'
 import { isSetName } from '../../products/backupSets/backupSet.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
-import { listPendingSteps } from '../../views/overview.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { findLossToRepairFirst } from '../observe/restorable.ts'
 import type { Observation } from '../observe/observation.ts'
@@ -72,7 +71,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
     planned.command.purpose === repair.verb &&
     (repair.verb === 'converge' || (repair.verb === 'apply' && !repair.prune))
   if (isPlainApply) return assessDrift(planned.hosts.observation, silent.length > 0)
-  return { errors, hasWork: listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) }).length > 0 }
+  return { errors, hasWork: listStepsThatMayRun(plan, facts).length > 0 }
 }
 
 /** Returns the command that carries a repair out, or undefined if the repair has no plan. */

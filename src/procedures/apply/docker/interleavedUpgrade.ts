@@ -2,6 +2,7 @@ import { getHaltReason, isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { digest } from '../../../plan/canonical.ts'
+import { afterLast } from '../../../plan/dependencies.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -30,10 +31,7 @@ export function buildInterleavedUpgradeSteps(
   after: readonly StepId[],
 ): readonly Step[] {
   const steps: Step[] = []
-  const needs = (): readonly StepId[] => {
-    const last = steps.at(-1)
-    return last ? [last.id] : after
-  }
+  const needs = () => afterLast(steps, after)
   const { ucp } = topology
   if (ucp)
     steps.push(

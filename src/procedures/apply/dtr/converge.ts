@@ -3,7 +3,7 @@ import { usedHosts } from '../../../compile/usedHosts.ts'
 import { mayHaveReplicaOnStoppedEngine, type ObservedMember } from '../../../diagnosis/dtrMembers.ts'
 import { NO_UNDO } from '../../../os/steps.ts'
 import { checkHolds } from '../../../plan/check.ts'
-import { chainSteps } from '../../../plan/dependencies.ts'
+import { chainSteps, afterLast } from '../../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
@@ -57,8 +57,7 @@ export function planDtrRecoveryThenUndrainJoinedHosts(
     if (isUndrainPlanned) continue
     const hasJoinedAlready = goal.every(check => checkHolds(check, context.facts))
     if (hasJoinedAlready) continue
-    const afterLastStep = steps.slice(-1).map(({ id }) => id)
-    const undrainSteps = planUndrainInBalancers(context, host, afterLastStep)
+    const undrainSteps = planUndrainInBalancers(context, host, afterLast(steps))
     steps.push(...undrainSteps.map(step => ({ ...step, undo: NO_UNDO })))
   }
   return steps
@@ -85,10 +84,7 @@ function planDtrSteps(
   const { changes, contactReplica } = context
   const { members, database, hasMixedVersions } = changes.membership
   const steps: Step[] = []
-  const needs = () => {
-    const last = steps.at(-1)
-    return last ? [last.id] : after
-  }
+  const needs = () => afterLast(steps, after)
   const addInSequence = (more: readonly Step[]) => steps.push(...chainSteps(needs(), more))
   for (const host of usedHosts(topology).sort())
     if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)

@@ -1,4 +1,4 @@
-import { chainSteps } from '../../../plan/dependencies.ts'
+import { chainSteps, afterLast } from '../../../plan/dependencies.ts'
 import type { Check, HostName, Op, Step, StepId, Value, Command } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {
@@ -41,10 +41,9 @@ export function planDtrReconfiguration(current: DtrContext, needs: readonly Step
   const context = withTargetVersion(current)
   const { changesHostName, changesCertificate, migrationOrder, changesMountOptions } = context.changes
   const steps: Step[] = []
-  const afterLastStep = () => (steps.length === 0 ? needs : steps.slice(-1).map(({ id }) => id))
   if (changesHostName || changesCertificate) steps.push(buildSetNameAndCertificateStep(context, needs))
-  if (migrationOrder === 'last') steps.push(...planStorageSwitch(context, afterLastStep()))
-  if (changesMountOptions) steps.push(...chainSteps(afterLastStep(), planRemounts(context)))
+  if (migrationOrder === 'last') steps.push(...planStorageSwitch(context, afterLast(steps, needs)))
+  if (changesMountOptions) steps.push(...chainSteps(afterLast(steps, needs), planRemounts(context)))
   return steps
 }
 

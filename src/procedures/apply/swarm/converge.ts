@@ -2,6 +2,7 @@ import type { StepPlanner } from '../../../compile/product.ts'
 import { diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
+import { afterLast } from '../../../plan/dependencies.ts'
 import { isFact } from '../../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { NodeSpec, SwarmSpec, Topology } from '../../../playbook/topology.ts'
@@ -38,20 +39,21 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   const primary = pickPrimaryManager(swarm, facts)
   const nodes = indexCurrentSwarmNodesByHostname(swarm, facts)
   const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
-  const afterRemovals = removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after
-  const memberSteps = [buildInitSwarmStep(topology, primary, afterRemovals)]
-  const afterPrevious = (): readonly StepId[] => memberSteps.slice(-1).map(step => step.id)
+  const memberSteps = [buildInitSwarmStep(topology, primary, afterLast(removalSteps, after))]
   for (const host of swarm.managers.filter(manager => manager !== primary)) {
     const node = nodes.get(host)
-    if (node?.role === 'worker') memberSteps.push(buildPromoteWorkerStep(node, primary, afterPrevious()))
-    else memberSteps.push(buildJoinStep(topology, [host, 'manager'], primary, afterPrevious()))
+    if (node?.role === 'worker')
+      memberSteps.push(buildPromoteWorkerStep(node, primary, afterLast(memberSteps)))
+    else memberSteps.push(buildJoinStep(topology, [host, 'manager'], primary, afterLast(memberSteps)))
   }
-  const afterManagers = afterPrevious()
+  const afterManagers = afterLast(memberSteps)
   for (const node of swarm.workers.flatMap(host => nodes.get(host) ?? []))
     if (node.role === 'manager')
-      memberSteps.push(buildDemoteToWorkerStep(node, primary, swarm.managers, afterPrevious()))
+      memberSteps.push(buildDemoteToWorkerStep(node, primary, swarm.managers, afterLast(memberSteps)))
   const autolockSteps =
-    swarm.autolock === undefined ? [] : [buildSetAutolockStep(swarm.autolock, primary, afterPrevious())]
+    swarm.autolock === undefined
+      ? []
+      : [buildSetAutolockStep(swarm.autolock, primary, afterLast(memberSteps))]
   for (const host of swarm.workers.filter(worker => nodes.get(worker)?.role !== 'manager'))
     memberSteps.push(buildJoinStep(topology, [host, 'worker'], primary, afterManagers))
   const configureSteps = buildStepsToConfigureNodesAfterJoin(swarm, primary, memberSteps, nodes)
