@@ -1,7 +1,7 @@
 import type { Finding } from '../findings/finding.ts'
 import type { Fact, Facts } from '../plan/fact.ts'
 import type { KindDoc } from '../plan/kind.ts'
-import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
+import type { Check, FactRef, ChangeHandler, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Member } from './member.ts'
 import type { DowntimeQuery, DataItem, ClientEndpoint } from './endpoint.ts'
@@ -15,7 +15,7 @@ export interface Context {
 }
 
 /** A pure function that plans all steps of a procedure. Steps that are already done are included, and skipped when the plan runs. */
-export type StepPlanner = (context: Context, args?: Json) => readonly Step[]
+export type StepPlanner = (context: Context) => readonly Step[]
 
 export interface StatusRow {
   readonly item: string
@@ -93,4 +93,19 @@ export interface ProductSteps extends Pick<Product, 'name' | 'followsCustomSteps
 
 export function withPlanner(product: Product, converge: StepPlanner): Product {
   return { ...product, planners: { ...product.planners, converge } }
+}
+
+/** Makes a product work out its steps, quorums and findings from another topology, or from other facts. */
+export function withInput(
+  product: Product,
+  adapt: (topology: Topology, facts: Facts) => [Topology, Facts],
+): Product {
+  return {
+    ...withPlanner(product, context => {
+      const [topology, facts] = adapt(context.topology, context.facts)
+      return product.planners.converge({ ...context, topology, facts })
+    }),
+    quorums: (topology, facts) => product.quorums(...adapt(topology, facts)),
+    findings: (topology, facts) => product.findings(...adapt(topology, facts)),
+  }
 }

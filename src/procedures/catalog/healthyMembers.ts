@@ -3,6 +3,13 @@
  * The filters here leave such steps out of a plan, and the guard refuses a plan that still has one.
  */
 
+import {
+  withInput,
+  type Context,
+  type Product,
+  type StepPlanner,
+  withPlanner,
+} from '../../compile/product.ts'
 import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
@@ -12,7 +19,6 @@ import { findQuorumBreakingSteps } from '../../plan/majority.ts'
 import type { Plan, Step, HostName } from '../../plan/step.ts'
 import { isAbout, stepIdWithoutHost } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { type Context, type Product, type StepPlanner, withPlanner } from '../../compile/product.ts'
 import type { Member } from '../../compile/member.ts'
 import { type ServiceObservation, observeStacks } from '../apply/stacks/observation.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
@@ -204,16 +210,9 @@ export function spareHealthyMembers(product: Product, limits?: RestoreLimits): P
 
 /** Makes a product of a recovery or a restore go by what runs. */
 export function asItRuns(product: Product): Product {
-  return spareDataNodes({
-    ...withPlanner(product, context =>
-      product.planners.converge({
-        ...context,
-        topology: withoutWaitingChanges(context.topology, context.facts),
-      }),
-    ),
-    quorums: (topology, facts) => product.quorums(withoutWaitingChanges(topology, facts), facts),
-    findings: (topology, facts) => product.findings(withoutWaitingChanges(topology, facts), facts),
-  })
+  return spareDataNodes(
+    withInput(product, (topology, facts) => [withoutWaitingChanges(topology, facts), facts]),
+  )
 }
 
 /** Leaves it to `apply`, which has the guards for that, to drain or upgrade a node that still has a service's data. */

@@ -4,7 +4,6 @@ import { listLaggingDtrWorkersToStartLast } from '../../diagnosis/givenUpAtRest.
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { sortByDependencies } from '../../plan/order.ts'
-import type { HostName } from '../../plan/step.ts'
 import { listStepEntries } from '../../steps/entries.ts'
 import { products } from '../catalog/products.ts'
 import { findReachable } from '../customSteps/place.ts'
@@ -46,20 +45,13 @@ export function chooseRecipeToStartStoppedCluster(context: RecoveryContext): Rec
   // DTR lists its replicas only after a login, which needs the balancer.
   const isBalancerStopped = findBalancersToStart(topology, facts).length > 0
   const candidates = isBalancerStopped ? [startEnginesRecipe, startBalancersRecipe] : [startEnginesRecipe]
-  const recipe = candidates.find(candidate => isRecipeApplicable(candidate, context))
+  const recipe = candidates.find(candidate => candidate.applies(context).length === 0)
+  if (!recipe) return undefined
   // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
   const hostsToStartLater = listLaggingDtrWorkersToStartLast(topology, facts)
-  return recipe && withPrerequisitesOfEngines(withoutStarting(hostsToStartLater, recipe))
-}
-
-function withoutStarting(hosts: readonly HostName[], recipe: Recipe): Recipe {
-  return { ...recipe, products: hostsToSkip => recipe.products([...hostsToSkip, ...hosts]) }
-}
-
-function withPrerequisitesOfEngines(recipe: Recipe): Recipe {
-  return { ...recipe, products: skipped => recipe.products(skipped).map(withCustomStepsBeforeEngineStart) }
-}
-
-export function isRecipeApplicable({ applies: listObjections }: Recipe, context: RecoveryContext): boolean {
-  return listObjections(context).length === 0
+  return {
+    ...recipe,
+    products: skipped =>
+      recipe.products([...skipped, ...hostsToStartLater]).map(withCustomStepsBeforeEngineStart),
+  }
 }

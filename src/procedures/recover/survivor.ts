@@ -1,4 +1,4 @@
-import type { Product } from '../../compile/product.ts'
+import { type Product, withInput } from '../../compile/product.ts'
 import type { Group } from '../../diagnosis/nextMove.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { countNeededMembers } from '../../plan/quorum.ts'
@@ -54,13 +54,5 @@ export function withNamedSurvivor(
   survivor: HostName | undefined,
 ): readonly Product[] {
   if (survivor === undefined) return products
-  return products.map(product => ({
-    ...product,
-    planners: {
-      ...product.planners,
-      converge: context =>
-        product.planners.converge({ ...context, topology: { ...context.topology, survivor } }),
-    },
-    findings: (topology, facts) => product.findings({ ...topology, survivor }, facts),
-  }))
+  return products.map(product => withInput(product, (topology, facts) => [{ ...topology, survivor }, facts]))
 }

@@ -1,10 +1,10 @@
-import type { Product } from '../../compile/product.ts'
+import { type Product, withInput } from '../../compile/product.ts'
 import { findManagersOlderThanBackup } from '../../diagnosis/outdatedManagers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
 import type { Step } from '../../plan/step.ts'
-import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import type { ReplicaSpec } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { buildWipeReplicaOp } from '../../products/dtr/commands.ts'
 import { dtrMajorityQuery } from '../../products/dtr/lossFacts.ts'
@@ -47,21 +47,10 @@ export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly Re
  */
 export function leaveOutOutdatedManagers(product: Product, backupSet: BackupSet): Product {
   if (product.place || backupSet.swarm.withoutManagers === undefined) return product
-  const reduce = (topology: Topology, facts: Facts): [Topology, Facts] => {
+  return withInput(product, (topology, facts) => {
     const outdated = findManagersOlderThanBackup(topology, facts, backupSet)
     if (outdated.length === 0) return [topology, facts]
     const otherFacts = [...facts].filter(([key]) => !outdated.includes(parseFactKey(key).host))
     return [withoutLostHosts(topology, outdated), new Map(otherFacts)]
-  }
-  return {
-    ...product,
-    planners: {
-      converge(context) {
-        const [topology, facts] = reduce(context.topology, context.facts)
-        return product.planners.converge({ ...context, topology, facts })
-      },
-    },
-    quorums: (topology, facts) => product.quorums(...reduce(topology, facts)),
-    findings: (topology, facts) => product.findings(...reduce(topology, facts)),
-  }
+  })
 }
