@@ -1,5 +1,6 @@
 // The guards that keep a copy of a cluster away from its original. None asks the original's hosts.
 import { lockableHosts } from '../../compile/usedHosts.ts'
+import { listStorageMarkerQueries } from '../../diagnosis/registry.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
@@ -8,8 +9,6 @@ import type { HostName, StoreAddress } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listAllowedAddresses, toBareAddress } from '../../products/copy/addresses.ts'
 import { copyHostQuery } from '../../products/copy/facts.ts'
-import { storageMarkersQuery } from '../../products/storage/facts.ts'
-import { replicaHosts, toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import type { ClusterAddress, DataPlace, Original } from '../../playbook/copy.ts'
 import { doFoldersOverlap, listDataPlaces, wouldOverwrite } from './dataPlaces.ts'
 
@@ -127,18 +126,13 @@ export function checkPlaybooksAreApart(
   ]
 }
 
-function listMarkerQueries(topology: Topology) {
-  const target = toDirectlyAccessibleStorage(topology.storage)
-  return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
-}
-
 const buildHostQuery = (topology: Topology, host: HostName) =>
   copyHostQuery(topology, host, listDataPlaces(topology))
 
 export function listCopyQueries(topology: Topology) {
   return [
     ...lockableHosts(topology).map(host => buildHostQuery(topology, host)),
-    ...listMarkerQueries(topology),
+    ...listStorageMarkerQueries(topology),
   ]
 }
 
@@ -185,7 +179,7 @@ export function checkHostsAreApart(
     ({ localFolder = '' }) => !volumes || volumes.includes(localFolder),
   )
   const ofPlaces = checkPlaces(topology, places, original, name => resolveOnHosts(topology, facts, name))
-  const [user] = listMarkerQueries(topology).flatMap(query => lookUpAnswer(query, facts)?.others ?? [])
+  const [user] = listStorageMarkerQueries(topology).flatMap(query => lookUpAnswer(query, facts)?.others ?? [])
   if (user === undefined || extent === 'part') return [...ofHosts, ...ofAddresses, ...ofPlaces]
   const help = 'give the copy its own storage. A copy of the images must leave out the files .runbook-*'
   const ofStorage = createFinding(

@@ -171,7 +171,7 @@ function buildSwitchBackSteps(
     },
   )
   const refusals = listMembersInClosingOrder(registryContext, spec).map(({ host }) =>
-    refusePushesStep(registryContext, spec, host, []),
+    refusePushesStep(registryContext, spec, host),
   )
   const closed = chainSteps(listLeafStepIds([first, ...before]), withSection(SECTIONS.closed, refusals))
   const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, listLeafStepIds(closed))

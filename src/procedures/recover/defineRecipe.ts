@@ -10,7 +10,7 @@ import { asItRuns } from '../catalog/healthyMembers.ts'
 /** The steps and checks that one product contributes to a recovery procedure. */
 export interface ProductRecovery {
   readonly productName: string
-  readonly planner: StepPlanner
+  readonly planner?: StepPlanner
   readonly listQueries?: Product['listPlanningQueries']
   readonly quorums?: Product['quorums']
   readonly findings?: Product['findings']
@@ -44,7 +44,7 @@ function replaceInstallStepsByRecovery(
       listPlanningQueries: recovery.listQueries ?? (() => []),
       planners: {
         converge: context =>
-          withNodesActivated(recovery.planner(context), context.topology, context.facts).map(
+          withNodesActivated(recovery.planner?.(context) ?? [], context.topology, context.facts).map(
             tolerateAnyDockerVersion,
           ),
       },

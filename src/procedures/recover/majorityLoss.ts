@@ -71,17 +71,17 @@ export function planDtrEmergencyRepair(lostHosts: readonly HostName[]): StepPlan
       .sort()
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
-    const clearing = hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, []))
+    const clearing = hostsWithHelper.map(host => buildRemoveHelperStep({ host }, []))
     // No replica becomes healthy without its storage, and `storage-loss` needs the database. `status` names what is left to do.
     // Nothing is known of a storage that the playbook no longer names.
     if (
       hasFailedToReadSharedStorage(topology, facts, survivor.host) ||
       findMountedNfsExportNotInPlaybook(dtrTopology, facts)
     )
-      return chainSteps(after, [...clearing, buildDatabaseRepairStep(context, [])])
+      return chainSteps(after, [...clearing, buildDatabaseRepairStep(context)])
     return chainSteps(after, [
       ...clearing,
-      ...(hasLostManager ? buildRepairAndLoginSteps(context, []) : [buildEmergencyRepairStep(context, [])]),
+      ...(hasLostManager ? buildRepairAndLoginSteps(context) : [buildEmergencyRepairStep(context)]),
       ...context.otherReplicas.map(replica => buildJoinReplicaStep(context, replica, [], false, true)),
       buildVerifyClusterStep(context, []),
     ])

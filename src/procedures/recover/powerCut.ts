@@ -229,7 +229,6 @@ export const powerCut: Recipe = defineRecoveryRecipe({
     },
     {
       productName: 'volumes',
-      planner: () => [],
       listQueries: (topology, facts) => listVolumeQueries(withoutLostHosts(topology, lostHosts), facts),
     },
   ],

@@ -106,11 +106,11 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     // Only workers that know the survivor as a manager reconnect to it.
     const workers = spec.workers.filter(worker => isWorkerOf(facts, worker, host))
     return chainSteps(after, [
-      buildForceNewClusterStep(survivor, [], facts),
-      ...(databases ? [buildRebuildEtcdStep(databases, []), buildRepairAuthStoreStep(databases, [])] : []),
+      buildForceNewClusterStep(survivor, facts),
+      ...(databases ? [buildRebuildEtcdStep(databases), buildRepairAuthStoreStep(databases)] : []),
       ...(gone.length > 0 ? [buildRemoveLostNodesStep(survivor, gone, [])] : []),
-      ...(workers.length > 0 ? [buildWaitForWorkersStep(survivor, workers, [])] : []),
-      ...others.map(manager => buildRejoinManagerStep(survivor, manager, [])),
+      ...(workers.length > 0 ? [buildWaitForWorkersStep(survivor, workers)] : []),
+      ...others.map(manager => buildRejoinManagerStep(survivor, manager)),
     ])
   }
 }

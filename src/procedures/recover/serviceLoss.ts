@@ -23,7 +23,6 @@ export const serviceLoss: Recipe = defineRecoveryRecipe({
   recoveryPerProduct: () => [
     {
       productName: customServices.name,
-      planner: () => [],
       listQueries: topology => customServices.listPlanningQueries(topology),
     },
   ],

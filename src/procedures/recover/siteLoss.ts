@@ -36,7 +36,9 @@ function planManagers(lost: readonly HostName[]): StepPlanner {
   return context => {
     if (isBeforeFirstQuery(context.facts) || needsNewManagerCluster({ ...context, lost }))
       return planNewManagerCluster(lost)(context)
-    return reuseApplySteps({ ucp: ['ucp.demote', 'ucp.strike'] }, lost).flatMap(ucp => ucp.planner(context))
+    return reuseApplySteps({ ucp: ['ucp.demote', 'ucp.strike'] }, lost).flatMap(
+      ucp => ucp.planner?.(context) ?? [],
+    )
   }
 }
 
@@ -53,7 +55,9 @@ function planReplicas(lost: readonly HostName[]): StepPlanner {
     const kinds = replicaJoinAndRemovalKinds.filter(
       kind => kind !== 'dtr.whole' || !isDtrStorageFailing(recovery),
     )
-    return reuseApplySteps({ dtr: kinds }, [...lost, ...outsideSwarm]).flatMap(dtr => dtr.planner(context))
+    return reuseApplySteps({ dtr: kinds }, [...lost, ...outsideSwarm]).flatMap(
+      dtr => dtr.planner?.(context) ?? [],
+    )
   }
 }
 

@@ -92,7 +92,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     const { absent: _, ...withoutRemovals } = topology
     const removalSteps = buildRemoveDeadNodeSteps({ topology: withoutRemovals, facts }, [])
     const rejoinSteps = removed.map((host, i) => {
-      const step = buildRejoinManagerStep(primary, host, [])
+      const step = buildRejoinManagerStep(primary, host)
       // Stop the other removed managers before the first one rejoins, since together they could revive the old swarm.
       return i === 0 ? { ...step, run: [...othersToStop.map(buildStopEngineOp), ...step.run] } : step
     })

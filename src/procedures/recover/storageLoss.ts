@@ -31,7 +31,7 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
     const restarts = restartable
       .map(replica => withCurrentPort(context, replica))
       .filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200)
-      .map(replica => buildRestartReplicaStep(replica, []))
+      .map(replica => buildRestartReplicaStep(replica))
     // DTR as a whole cannot be healthy while it lists a replica that is lost or has yet to join.
     const { members } = context.changes.membership
     const isComplete =

@@ -77,7 +77,6 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   recoveryPerProduct: lostHosts => [
     {
       productName: 'backup',
-      planner: () => [],
       listQueries: topology => {
         const imagesQuery = storedImagesQuery(withoutLostHosts(topology, lostHosts))
         return imagesQuery === undefined ? [] : [imagesQuery]

@@ -22,6 +22,6 @@ export const volumeLoss: Recipe = defineRecoveryRecipe({
       : refuseRecovery('volume-loss', 'no volume is known to be lost', ['stacks']),
   recoveryPerProduct: lostHosts => [
     ...reuseApplySteps({ docker: [] }, lostHosts),
-    { productName: 'volumes', planner: () => [], listQueries: listVolumeQueries },
+    { productName: 'volumes', listQueries: listVolumeQueries },
   ],
 })

@@ -90,7 +90,6 @@ export const volumeNodeLoss: Recipe = defineRecoveryRecipe({
   recoveryPerProduct: lostHosts => [
     ...reuseApplySteps({ docker: [], swarm: [], ucp: [] }, lostHosts).map(({ productName, listQueries }) => ({
       productName,
-      planner: () => [],
       ...(listQueries && { listQueries }),
     })),
     {

@@ -88,7 +88,7 @@ function buildRenewCertificateStep(
   { id, host, section }: Step,
 ): Step {
   const step = ucp.certificates
-    ? buildReplaceCertificateStep(topology, { ...ucp, managers: [host] }, ucp.certificates, facts, host, [])
+    ? buildReplaceCertificateStep(topology, { ...ucp, managers: [host] }, ucp.certificates, facts, host)
     : buildReissueCertificateStep(ucp, host, host)
   return {
     ...step,

@@ -45,8 +45,6 @@ export interface AdviceContext extends StatusContext {
 export interface ClusterAdvice {
   /** The advice, most urgent first. Empty if there is nothing to do. */
   readonly advice: readonly Advice[]
-  /** The repairs that change hosts, are accepted and have work. */
-  readonly repairs: readonly Repair[]
   /** The recipes that fit, and that are not known to have nothing to do. */
   readonly recipes: readonly RecipeName[]
   /** The errors with which repairs would be refused. */
@@ -115,7 +113,6 @@ export async function adviseOnCluster(
   const needsEditToRepair = edit && !context.isHealthy && advice.length === 0
   return {
     advice: needsEditToRepair ? [adviseOnEditThatRepairNeeds(edit, playbook, diagnosis)] : advice,
-    repairs: usefulRepairs.filter(({ verb }) => !['explain', 'backup list', 'plan'].includes(verb)),
     recipes,
     refusals: [...new Map(refusals.map(error => [error.message, error])).values()],
   }

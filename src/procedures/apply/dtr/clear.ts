@@ -2,7 +2,6 @@ import type { Op, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { dtrHelperContainerQuery } from '../../../products/dtr/queries.ts'
 import { removeHelperScript } from '../../../products/dtr/scripts.ts'
-import type { DtrContext } from './context.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 export const removeHelperOp: Op = {
@@ -11,11 +10,7 @@ export const removeHelperOp: Op = {
 }
 
 /** Removes the stopped helper container of DTR's installer, whose name would block the installer's next run. */
-export function buildRemoveHelperStep(
-  _context: DtrContext,
-  replica: Pick<ReplicaSpec, 'host'>,
-  needs: readonly StepId[],
-): Step {
+export function buildRemoveHelperStep(replica: Pick<ReplicaSpec, 'host'>, needs: readonly StepId[]): Step {
   return {
     id: `dtr.clear@${replica.host}`,
     kind: 'dtr.clear',

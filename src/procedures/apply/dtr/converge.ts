@@ -88,7 +88,7 @@ function planDtrSteps(
   const addInSequence = (more: readonly Step[]) => steps.push(...chainSteps(needs(), more))
   for (const host of usedHosts(topology).sort())
     if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
-      steps.push(buildRemoveHelperStep(context, { host }, needs()))
+      steps.push(buildRemoveHelperStep({ host }, needs()))
   // A stopped replica cannot be asked on a port that it does not have yet. Its port change waits for its health.
   for (const replica of replicas.filter(
     ({ id }) => hasId(changes.portChanges, id) && changes.diagnosis.stoppedIds.includes(id),

@@ -49,7 +49,7 @@ export function planLeavingLostStorage(context: DtrContext): readonly Step[] {
       !hasId(dtr.replicas, id) && (state === 'half' || !hasId(changes.membership.installed, id)),
   )
   return [
-    ...withHelper.map(replica => buildRemoveHelperStep(context, replica, [])),
+    ...withHelper.map(replica => buildRemoveHelperStep(replica, [])),
     ...(lost.length > 0 ? [buildRemoveLostReplicasStep(context, lost)] : []),
     buildSwitchStep(context),
   ]

@@ -22,8 +22,8 @@ const LOGIN_RECOVERY_SECONDS = 20
  * Builds two steps: one runs DTR's emergency repair, the other makes DTR's logins work again.
  * A single step could not be retried if only the logins failed, because the repair refuses to run once DTR has a quorum again.
  */
-export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const repairStep = buildDatabaseRepairStep(context, needs)
+export function buildRepairAndLoginSteps(context: DtrContext): readonly Step[] {
+  const repairStep = buildDatabaseRepairStep(context)
   return [repairStep, buildRestoreLoginsAfterRepairStep(context, [repairStep.id])]
 }
 
@@ -42,18 +42,18 @@ function buildRestoreLoginsAfterRepairStep(context: DtrContext, needs: readonly 
 }
 
 /** Runs DTR's emergency repair, and waits for nothing but the database. */
-export function buildDatabaseRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+export function buildDatabaseRepairStep(context: DtrContext): Step {
   const { contactReplica: survivor, installer } = context
   const onlySurvivorSeesMajority = installer.dtr.replicas.map(replica => ({
     ...dtrMajorityQuery(replica),
     is: { seen: replica.id === survivor.id },
   }))
   const run = buildEmergencyRepairOps(context)
-  return { ...buildEmergencyRepairStep(context, needs), run, goal: onlySurvivorSeesMajority }
+  return { ...buildEmergencyRepairStep(context), run, goal: onlySurvivorSeesMajority }
 }
 
 /** Rebuilds DTR from one surviving replica. The step refuses to run if DTR works again. */
-export function buildEmergencyRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+export function buildEmergencyRepairStep(context: DtrContext): Step {
   const { contactReplica: survivor, installer } = context
   return {
     id: `dtr.repair@${survivor.host}`,
@@ -61,7 +61,7 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
     title: `Rebuild the registry from replica ${survivor.id} on ${survivor.host}, and drop all other members`,
     section: DTR_SECTION,
     host: survivor.host,
-    needs,
+    needs: [],
     requires: [
       ...listInstallerPreconditions(context),
       { ...dtrReplicaQuery(survivor), is: { [survivor.id]: {} } },

@@ -1,12 +1,12 @@
 import { execOp } from '../../../os/steps.ts'
-import type { Step, StepId } from '../../../plan/step.ts'
+import type { Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { buildPingHealthyCheck } from '../../../products/dtr/queries.ts'
 import { restartScript } from '../../../products/dtr/scripts.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
 
 /** Restarts a DTR replica that stays unhealthy after a storage outage. */
-export function buildRestartReplicaStep(replica: ReplicaSpec, needs: readonly StepId[]): Step {
+export function buildRestartReplicaStep(replica: ReplicaSpec): Step {
   const healthyCheck = buildPingHealthyCheck(replica)
   return {
     id: `dtr.restart@${replica.host}`,
@@ -14,7 +14,7 @@ export function buildRestartReplicaStep(replica: ReplicaSpec, needs: readonly St
     title: `Restart replica ${replica.id} on ${replica.host}, unless it has recovered by itself`,
     section: DTR_SECTION,
     host: replica.host,
-    needs,
+    needs: [],
     requires: [],
     during: [],
     run: [execOp(['sh', '-c', restartScript, 'runbook-dtr-restart', replica.id], 600)],

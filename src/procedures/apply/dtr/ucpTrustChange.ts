@@ -97,7 +97,7 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly Step[] 
   const { topology, ucp, facts } = context
   const { loginManager, needsDirectAddress, renewFirst, nextLoginManager } = caRotation
   const renew = (host: HostName, managerInUse: HostName): Step => {
-    const step = buildReplaceCertificateStep(topology, ucp, certificates, facts, host, [])
+    const step = buildReplaceCertificateStep(topology, ucp, certificates, facts, host)
     const requires = [...step.requires, buildUsesLoginManagerCheck(context, managerInUse)]
     return { ...step, section, requires }
   }

@@ -47,7 +47,7 @@ export function planGarbageCollection(context: Context, untagged: boolean): read
   const areInstalled = registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: {} }))
   return chainSteps(context.after, [
     ...members.map(({ host }) => {
-      const step = refusePushesStep(context, registry, host, [])
+      const step = refusePushesStep(context, registry, host)
       return { ...step, requires: [...areInstalled, ...step.requires] }
     }),
     collectGarbageStep(context, registry, first, untagged),
@@ -103,7 +103,6 @@ export function refusePushesStep(
   context: Context,
   spec: RegistrySpec,
   host: HostName,
-  needs: readonly StepId[],
   ownRestart?: (isReadOnly: boolean) => Change,
 ): Step {
   const { topology, facts } = context
@@ -136,7 +135,7 @@ export function refusePushesStep(
     title: `Have ${host} refuse pushes`,
     section,
     host,
-    needs,
+    needs: [],
     requires: otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
     risk: 'interrupts',
     takes: { p50Seconds: 5, p90Seconds: 70 },

@@ -88,7 +88,7 @@ export function planImageMove(
       nothingMissingCheck: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
       // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
       pausePushSteps: order.map(({ host }) => ({
-        ...refusePushesStep(context, spec, host, [], isReadOnly => restart(host, isReadOnly)),
+        ...refusePushesStep(context, spec, host, isReadOnly => restart(host, isReadOnly)),
         lane: MOVE_GROUP,
       })),
       pushesPausedChecks: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),

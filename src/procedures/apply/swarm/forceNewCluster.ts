@@ -38,7 +38,6 @@ export function buildLeaveStaleSwarmOp({ ucp }: Pick<Topology, 'ucp'>): Op {
 /** Rebuilds a swarm that has lost its quorum from one surviving manager. Later steps wipe and rejoin the other managers. */
 export function buildForceNewClusterStep(
   { topology, host }: SurvivingManager,
-  needs: readonly StepId[],
   facts: Facts = new Map(),
 ): Step {
   const ucpDatabases = topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []
@@ -54,7 +53,7 @@ export function buildForceNewClusterStep(
     title: `Re-create the swarm with ${host} as its only manager`,
     section: SURVIVOR_SECTION,
     host,
-    needs,
+    needs: [],
     // Require only that the host is a manager. Its swarm need not be 'active', since a manager that was
     // restarted alone stays 'pending'.
     // The missing leader is not checked here but by the script, which asks several times in case an election is under way.
@@ -99,11 +98,7 @@ export function buildRemoveLostNodesStep(
  * All this is one step, so that two former managers never run with their old state at once. Together they could
  * revive the old swarm.
  */
-export function buildRejoinManagerStep(
-  { topology, host: primary }: SurvivingManager,
-  host: HostName,
-  needs: readonly StepId[],
-): Step {
+export function buildRejoinManagerStep({ topology, host: primary }: SurvivingManager, host: HostName): Step {
   const { ucp } = topology
   const section = getClusterSectionName(topology)
   const readyManager = { role: 'manager', state: 'ready', reachability: 'reachable', doubles: 0 }
@@ -116,7 +111,7 @@ export function buildRejoinManagerStep(
     title: `Remove the old swarm from ${host}, join it as a manager and wait until ${ucp ? 'its UCP is healthy' : 'the others reach it'}`,
     section: REJOIN_SECTION,
     host,
-    needs,
+    needs: [],
     requires: [buildHasQuorumCheck(primary), ...healthChecks(primary)],
     run: [
       ...enableAndStartOps('docker', 300),
@@ -150,7 +145,6 @@ export function buildRejoinManagerStep(
 export function buildWaitForWorkersStep(
   { topology, host }: SurvivingManager,
   workers: readonly HostName[],
-  needs: readonly StepId[],
 ): Step {
   const section = getClusterSectionName(topology)
   const goal = workers.map(name => buildNodeByNameCheck(host, name, { role: 'worker', state: 'ready' }))
@@ -161,7 +155,7 @@ export function buildWaitForWorkersStep(
     title: `Wait until ${workers.length === 1 ? '1 worker is' : `${workers.length} workers are`} ready again`,
     section: SURVIVOR_SECTION,
     host,
-    needs,
+    needs: [],
     run: [{ await: goal, withinSeconds: 600 }],
     goal,
     withinSeconds: 10,

@@ -40,7 +40,7 @@ export function buildReplaceCertificateSteps(
   )
   const steps = ucp.managers
     .filter(host => isChanging || isUcpOnHost(facts, host))
-    .map(host => buildReplaceCertificateStep(topology, ucp, certificates, facts, host, []))
+    .map(host => buildReplaceCertificateStep(topology, ucp, certificates, facts, host))
   return chainSteps(after, steps)
 }
 
@@ -50,7 +50,6 @@ export function buildReplaceCertificateStep(
   certificates: CertificateSpec,
   facts: Facts,
   host: HostName,
-  needs: readonly StepId[],
 ): Step {
   const backupTag = certificates.cert.sha256.slice(0, 12)
   const drainOps = takeOutOfBalancers(topology, facts, host, ['ucp'])
@@ -74,7 +73,7 @@ export function buildReplaceCertificateStep(
     title: `Make UCP on ${host} serve the playbook's certificate`,
     section: 'UCP settings',
     host,
-    needs,
+    needs: [],
     requires: ucp.managers.map(manager => buildUcpHealthyCheck(ucp, manager)),
     goal,
     run: [

@@ -4,7 +4,7 @@ import {
   buildOpToMarkHandlersPending,
   markerAbsentCheck,
 } from '../../../plan/markers.ts'
-import type { Step, StepId } from '../../../plan/step.ts'
+import type { Step } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
 import { buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
@@ -26,10 +26,7 @@ export interface DatabaseRepairContext extends SurvivingManager {
   readonly version: string
 }
 
-export function buildRebuildEtcdStep(
-  { host, repository, version }: DatabaseRepairContext,
-  needs: readonly StepId[],
-): Step {
+export function buildRebuildEtcdStep({ host, repository, version }: DatabaseRepairContext): Step {
   return {
     ...stepDefaults,
     id: `ucp.etcd@${host}`,
@@ -37,7 +34,7 @@ export function buildRebuildEtcdStep(
     title: `Make UCP's etcd on ${host} a cluster of one`,
     section: SURVIVOR_SECTION,
     host,
-    needs,
+    needs: [],
     requires: [
       buildHasQuorumCheck(host),
       { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} },
@@ -57,7 +54,7 @@ export function buildRebuildEtcdStep(
 }
 
 /** Reduces UCP's auth store to one replica, then restarts Docker so that all UCP containers reconnect. */
-export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: readonly StepId[]): Step {
+export function buildRepairAuthStoreStep(context: DatabaseRepairContext): Step {
   const { topology, ucp, host, repository, version } = context
   return {
     ...stepDefaults,
@@ -66,7 +63,7 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
     title: `Make UCP's auth store on ${host} the only replica, and restart the engine`,
     section: SURVIVOR_SECTION,
     host,
-    needs,
+    needs: [],
     requires: [buildHasQuorumCheck(host), buildEtcdHealthCheck(host)],
     run: [
       {

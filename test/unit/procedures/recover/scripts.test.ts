@@ -130,7 +130,7 @@ describe('founding the swarm anew', () => {
     const one = host(`  "network create"*) grep -q 'restart docker' $BENCH/calls ||
       { echo 'This node is not a swarm manager.' >&2; exit 1; } ;;${answers}`)
     const topology = { hosts: {}, ...cluster } as Topology
-    const [op] = buildForceNewClusterStep({ topology, host: 'm3' }, []).run
+    const [op] = buildForceNewClusterStep({ topology, host: 'm3' }).run
     const args = op && 'exec' in op ? op.exec.argv.slice(4) : []
     const words = args.map(arg => (typeof arg === 'string' ? arg : 'run-1'))
     expect((await one.runWithMarkers(FORCE_NEW_CLUSTER_SCRIPT, words)).code).toBe(code)
@@ -151,7 +151,7 @@ describe('founding the swarm anew', () => {
   it('has not reached its goal if it fails between the election and the snapshot, and reaches it when repeated', async () => {
     const one = host(`
   "swarm update"*) [ ! -e $BENCH/busy ] || exit 1 ;;${answers}`)
-    const { goal } = buildForceNewClusterStep({ topology: { hosts: {} } as Topology, host: 'm3' }, [])
+    const { goal } = buildForceNewClusterStep({ topology: { hosts: {} } as Topology, host: 'm3' })
     // The swarm has a leader and its old snapshot interval all along, so only a marker can keep the goal from holding.
     const isSnapshotPending = async (): Promise<boolean> => {
       const check = goal.find(({ fact, is }) => fact === pendingMarkersFact.name && is === null)
