@@ -1,17 +1,15 @@
 import type { DataItem, ClientEndpoint } from '../../compile/endpoint.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
-import { products } from './products.ts'
-
-const listWanted = (topology: Topology) => products.filter(product => product.wanted(topology))
+import { listWantedProducts } from './products.ts'
 
 /** Lists what the playbook's products serve, in the order of their dependencies. */
 export function listEndpoints(topology: Topology): readonly ClientEndpoint[] {
-  return listWanted(topology).flatMap(product => product.serves?.(topology) ?? [])
+  return listWantedProducts(topology).flatMap(product => product.serves?.(topology) ?? [])
 }
 
 export function listDataItems(topology: Topology): readonly DataItem[] {
-  return listWanted(topology).flatMap(product => product.holds?.(topology) ?? [])
+  return listWantedProducts(topology).flatMap(product => product.holds?.(topology) ?? [])
 }
 
 /** Names the playbook's data that a backup set lacks, each with the playbook's reason if it gives one. */

@@ -19,6 +19,7 @@ import { storage } from './storage.ts'
 import { swarm } from './swarm.ts'
 import { ucp } from './ucp.ts'
 import { volumes } from './volumes.ts'
+import type { Topology } from '../../playbook/topology.ts'
 
 const builtInProducts: readonly Product[] = [
   drillProduct,
@@ -47,3 +48,6 @@ const builtInProducts: readonly Product[] = [
 
 /** All product plugins (Docker, UCP, DTR…) in dependency order, followed by the plugin for the playbook's custom steps. */
 export const products: readonly Product[] = [...builtInProducts, createPlaybookStepsProduct(builtInProducts)]
+
+export const listWantedProducts = (topology: Topology): readonly Product[] =>
+  products.filter(product => product.wanted(topology))

@@ -3,7 +3,7 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Observation } from '../observe/observation.ts'
-import { requireReachable } from '../observe/readHosts.ts'
+import { type HostsRead, requireReachable } from '../observe/readHosts.ts'
 import { applyCommand, planFor } from '../planning/planFor.ts'
 import { lookAtHosts } from '../observe/look.ts'
 import { readCurrentFiles, type ShowFiles } from '../plans/currentFiles.ts'
@@ -19,7 +19,7 @@ export async function planAgainstHosts(
   mergedCommit?: string,
 ): Promise<{ readonly saved: SavedPlan; readonly observation: Observation; readonly showFiles: ShowFiles }> {
   const { hosts, optionalHosts } = await planFor(applyCommand, lookAtHosts(playbook, 'look', io))
-  const { runtime, sessions, hostKeys } = hosts
+  const { sessions } = hosts
   try {
     const observation = await checkRepeatedSteps(
       hosts.observation,
@@ -29,13 +29,22 @@ export async function planAgainstHosts(
       io,
     )
     requireReachable(observation, optionalHosts, playbook)
-    const showFiles = await readCurrentFiles(observation, runtime, sessions)
-    const present = showFiles('anybody')
-    const at = new Date(io.clock.now()).toISOString()
-    const paces = readRecentDurations(resolve(io.cwd, runsDir))
-    const saved = buildSavedPlan(playbook, observation, 'live', { present, at, hostKeys, paces })
-    return { observation, saved, showFiles }
+    return { observation, ...(await buildLivePlan(playbook, { ...hosts, observation }, runsDir, io)) }
   } finally {
     await sessions.closeAll()
   }
+}
+
+/** Returns an observation's plan as it is saved, with the present text of the files that it changes. */
+export async function buildLivePlan(
+  playbook: ValidPlaybook,
+  { observation, runtime, sessions, hostKeys }: HostsRead,
+  runsDir: string,
+  io: Io,
+) {
+  const showFiles = await readCurrentFiles(observation, runtime, sessions)
+  const present = showFiles('anybody')
+  const at = new Date(io.clock.now()).toISOString()
+  const paces = readRecentDurations(resolve(io.cwd, runsDir))
+  return { saved: buildSavedPlan(playbook, observation, 'live', { present, at, hostKeys, paces }), showFiles }
 }

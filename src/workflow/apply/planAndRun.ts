@@ -11,10 +11,9 @@ import { serializeSavedPlan } from '../../plan/saved.ts'
 import { getHostOfId } from '../../plan/stepId.ts'
 import { collapseNotesAndKnownWarnings } from '../../views/findings.ts'
 import { renderStageHeader } from '../../views/text.ts'
-import { readCurrentFiles } from '../plans/currentFiles.ts'
-import { getPlanReport, renderPlan, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
+import { getPlanReport, renderPlan, savePlanOrSnapshot } from '../plans/planFile.ts'
 import { renderPlanBeforeRun } from '../runs/display.ts'
-import { readRecentDurations } from '../runs/durations.ts'
+import { buildLivePlan } from './livePlan.ts'
 import { loadReplacedRun } from '../runs/runFolder.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import { listSkippedUnreachable } from '../observe/mayFail.ts'
@@ -129,16 +128,7 @@ async function buildPlanAndReport(
       ? await checkRepeatedSteps(read.observation, request.playbook, read.sessions, args, io)
       : read.observation
   const hosts = { ...read, observation }
-  const { runtime, sessions, hostKeys } = hosts
-  const showFiles = await readCurrentFiles(observation, runtime, sessions)
-  const now = new Date(io.clock.now()).toISOString()
-  const durations = readRecentDurations(resolve(io.cwd, runsDir))
-  const saved = buildSavedPlan(request.playbook, observation, 'live', {
-    present: showFiles('anybody'),
-    at: now,
-    hostKeys,
-    paces: durations,
-  })
+  const { saved, showFiles } = await buildLivePlan(request.playbook, hosts, runsDir, io)
   const report = getPlanReport(io.isScreen ? { ...saved, present: showFiles('operator') } : saved)
   // A script is only warned of an unseen cluster, and gets the steps: each checks its goal again before it acts.
   const { unseen: _refusalOfUnreadableCluster, ...reportThatOnlyWarns } = report

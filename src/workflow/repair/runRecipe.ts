@@ -11,7 +11,7 @@ import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../apply/planRequest.ts'
-import { requireApprovals } from '../approvals/approvals.ts'
+import { requireApprovals, type ApprovalArgs } from '../approvals/approvals.ts'
 import { loadSavedPlan } from '../plans/planFile.ts'
 import { requireSamePlan } from '../runs/stale.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
@@ -20,8 +20,7 @@ import { buildRecoverCommand } from '../planning/commands.ts'
 import { parseWithoutFlag } from '../observe/excludeHosts.ts'
 import { requireNamedSurvivor } from './consent.ts'
 
-export interface RecipeArgs extends RunArgs {
-  readonly file: string
+export interface RecipeArgs extends RunArgs, ApprovalArgs {
   /** Comma-separated hosts and sites that are lost. */
   readonly without?: string
   /** Those of them that were only named with `--without`, and so must stay members. */
@@ -34,7 +33,6 @@ export interface RecipeArgs extends RunArgs {
   readonly out?: string
   /** Saved plan that the current plan must still match. */
   readonly plan?: string
-  readonly approvalsFrom?: string
 }
 
 function requireRecipe(name: string): Recipe {

@@ -5,7 +5,7 @@ import { means } from '../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { products } from '../../procedures/catalog/products.ts'
+import { listWantedProducts } from '../../procedures/catalog/products.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { groupBy } from '../../views/lists.ts'
 import {
@@ -31,7 +31,6 @@ export async function findCauses(
 ): Promise<readonly Cause[]> {
   const { playbook, facts, connection, unreachable } = context
   const { topology } = playbook
-  const wantedProducts = products.filter(product => product.wanted(topology))
   const productProblems = listProblems(topology, facts, context.diagnosis.groups)
   // No other problem of a host explains its certificate or its disk.
   const ending = machines.rows.filter(({ state, endsAt, source }) => state !== 'ok' && endsAt && !source)
@@ -55,7 +54,7 @@ export async function findCauses(
   ]
 
   const queries = problems.some(({ host }) => host !== undefined)
-    ? wantedProducts.flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])
+    ? listWantedProducts(topology).flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])
     : []
   const answers: Facts = await readMissingFacts(queries, new Map(), [...unreachable.keys()], connection)
   const downtimes = queries.flatMap(query => Object.entries(lookUpAnswer(query, answers) ?? {}))

@@ -3,7 +3,7 @@ import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { computeQuorumMargins } from '../../plan/quorum.ts'
-import { products } from '../../procedures/catalog/products.ts'
+import { listWantedProducts } from '../../procedures/catalog/products.ts'
 import { SAMPLE_ITEM } from '../../products/inventory/status.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
@@ -82,10 +82,9 @@ export function describeMachines(context: StatusContext): MachineReport {
 }
 
 export function listFindingsOfProducts({ playbook: { topology }, facts }: StatusContext): readonly Finding[] {
-  const wantedProducts = products.filter(product => product.wanted(topology))
   return downgradeAcceptedFindings(
     topology,
-    wantedProducts.flatMap(product => product.findings(topology, facts)),
+    listWantedProducts(topology).flatMap(product => product.findings(topology, facts)),
   )
 }
 

@@ -11,8 +11,8 @@ import { listEditsThatBlockNewRegistryHosts } from '../../diagnosis/runningValue
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { listWantedProducts, products } from '../../procedures/catalog/products.ts'
 import { cutOffFact } from '../../products/copy/facts.ts'
-import { products } from '../../procedures/catalog/products.ts'
 import type { AnswerMemory } from '../../run/answerMemory.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
@@ -63,9 +63,9 @@ export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'
 }
 
 export function listExpectedStatusQueries(topology: Topology): readonly FactRef[] {
-  const ofProducts = products
-    .filter(product => product.wanted(topology))
-    .flatMap(product => product.listExpectedStatusQueries?.(topology) ?? [])
+  const ofProducts = listWantedProducts(topology).flatMap(
+    product => product.listExpectedStatusQueries?.(topology) ?? [],
+  )
   return [...ofProducts, ...listRecordQueries(topology.name, listRecordHosts(topology))]
 }
 
@@ -192,8 +192,9 @@ async function readStatusFacts(
   { facts: planFacts, findingFacts, unreachable, firstRound, unanswered = [] }: Observation,
   connection: Connection,
 ) {
-  const wantedProducts = products.filter(product => product.wanted(topology))
-  const refs = wantedProducts.flatMap(product => product.listStatusQueries?.(topology, planFacts) ?? [])
+  const refs = listWantedProducts(topology).flatMap(
+    product => product.listStatusQueries?.(topology, planFacts) ?? [],
+  )
   const observed = await askAfterFirstRound(refs, { firstRound, unreachable }, planFacts, connection)
   return {
     facts: new Map([...planFacts, ...(findingFacts ?? []), ...observed.facts]),
