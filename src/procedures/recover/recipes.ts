@@ -18,9 +18,14 @@ import { shareLoss } from './shareLoss.ts'
 import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
-import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
-import { serviceLoss } from './serviceLoss.ts'
-import { volumeLoss } from './volumeLoss.ts'
+import {
+  managersTotalLoss,
+  openRegistryTotalLoss,
+  dtrTotalLoss,
+  swarmTotalLoss,
+  serviceLoss,
+  volumeLoss,
+} from './totalLoss.ts'
 import { volumeNodeLoss } from './volumeNodeLoss.ts'
 import { workerLoss } from './workerLoss.ts'
 
