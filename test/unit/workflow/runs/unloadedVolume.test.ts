@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { RunReport } from '../../../../src/views/summary.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
-import { adviseIfVolumeRestoreFailed } from '../../../../src/workflow/runs/unloadedVolume.ts'
+import { adviseIfVolumeRestoreFailed } from '../../../../src/workflow/runs/outdated.ts'
 
 const script = (name: string, arg: string) => ({ exec: { argv: ['sh', '-c', '', name, arg] } })
 const fill = (volume: string, service: string) => ({
