@@ -48,6 +48,7 @@ import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { withEnginesAsWanted, withoutWaitingChanges } from '../../diagnosis/runningValues.ts'
 import { ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
+import { departure } from './departure.ts'
 import { renewsEndingCertificate } from '../status/certificates.ts'
 
 /** The members of the declared services, which the table of members does not have. */
@@ -166,6 +167,9 @@ export function spareHealthyMembers(product: Product, limits?: RestoreLimits): P
   const { place, planners } = product
   const filter = (context: Context, steps: readonly Step[]): readonly Step[] => {
     if (isBeforeFirstQuery(context.facts)) return steps
+    // The removal of a node that still takes tasks is an edit, which waits for `apply`.
+    const drainsNode = (step: Step) => step.kind.endsWith('.drain') && !isGoalMet(step, context.facts)
+    if (product.name === departure.name && steps.some(drainsNode)) return []
     const edits = limits ? [] : listEditsOfStoppedMembers(steps, context)
     // The test push would fail on a host whose trust in the registry's certificate is left to `apply`.
     const lacksTrust = ({ kind, host }: Step): boolean =>
