@@ -25,10 +25,9 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
   const stoppedMessage = `Docker Engine is off on ${stoppedHosts.map(({ host }) => host).join(', ')}, so not all members can be listed`
   const help =
     '`runbook apply FILE` first starts the stopped services, then plans again; `runbook recover power-cut FILE` only starts them'
-  if (playbookMismatch === undefined)
-    return [{ code: 'RB1102', severity: 'warning', path: ['docker'], message: stoppedMessage, help }]
+  if (playbookMismatch === undefined) return [createFinding('RB1102', ['docker'], stoppedMessage, help)]
   const message = `${stoppedMessage}, and ${playbookMismatch}`
-  return [{ code: 'RB1101', severity: 'error', path: ['docker'], message, help }]
+  return [createFinding('RB1101', ['docker'], message, help)]
 }
 
 /** Reports the hosts on which `apply` would start a manager or a replica that was given up. */

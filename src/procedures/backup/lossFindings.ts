@@ -58,11 +58,7 @@ export function reportRestorableBackup(
 }
 
 export function reportUnreadableBackupStore(loss: Loss, reason: string, listCommand: string): Finding {
-  return {
-    code: 'RB1121',
-    severity: 'error',
-    path: ['backup', 'to'],
-    message: `${loss.symptom}. runbook could not read the backup store to see whether the ${nameLostPart(loss)} can be restored: ${reason}`,
-    help: `make the backup store readable, and test it with \`${listCommand}\`. If this is a first installation, accept RB1121 in the playbook`,
-  }
+  const message = `${loss.symptom}. runbook could not read the backup store to see whether the ${nameLostPart(loss)} can be restored: ${reason}`
+  const help = `make the backup store readable, and test it with \`${listCommand}\`. If this is a first installation, accept RB1121 in the playbook`
+  return createFinding('RB1121', ['backup', 'to'], message, help)
 }

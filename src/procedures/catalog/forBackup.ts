@@ -162,7 +162,7 @@ function checkManagerHealth(topology: Topology, facts: Facts, backup: BackupCont
   if (problems.length === 0) return []
   const message = `the cluster cannot be backed up: ${problems.join('; ')}`
   const help = 'repair the managers first, as `runbook status FILE` advises; then make a new backup'
-  return [{ code: 'RB0539', severity: 'error', path: ['backup'], message, help }]
+  return [createFinding('RB0539', ['backup'], message, help)]
 }
 
 function describeReplicaProblem(replica: ReplicaSpec, facts: Facts): string | undefined {

@@ -1,6 +1,6 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { listNodeHosts } from '../../diagnosis/volumes.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -48,14 +48,12 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
     ...(runningServices.length > 0
       ? [warnOfRunningServices(runningServices, getClusterSectionName(topology))]
       : []),
-    ...uncheckedManagers.map((host): Finding => ({
-      code: 'RB0836',
-      severity: 'error',
-      message: `could not check whether ${host} can run UCP's uninstaller, and no other manager can run it`,
-      path: ['ucp', 'managers'],
-      host,
-      help: "make sure that Docker responds on the manager. Or accept RB0836 in the playbook, and runbook cleans up each host without UCP's uninstaller",
-    })),
+    ...uncheckedManagers.map((host): Finding => {
+      const message = `could not check whether ${host} can run UCP's uninstaller, and no other manager can run it`
+      const help =
+        "make sure that Docker responds on the manager. Or accept RB0836 in the playbook, and runbook cleans up each host without UCP's uninstaller"
+      return createFinding('RB0836', ['ucp', 'managers'], message, help, host)
+    }),
   ]
 }
 
@@ -67,11 +65,8 @@ function warnOfRunningServices(
 ): Finding {
   const more =
     services.length > MAX_LISTED_SERVICES ? ` and ${services.length - MAX_LISTED_SERVICES} more` : ''
-  return {
-    code: 'RB0839',
-    severity: 'warning',
-    message: `the reset will delete these services${playbookSection === 'ucp' ? ', which are not part of UCP' : ''}: ${services.slice(0, MAX_LISTED_SERVICES).join(', ')}${more}`,
-    path: [playbookSection],
-    help: 'ask the owners of these services before you reset the cluster; their secrets, configs and networks are deleted too',
-  }
+  const message = `the reset will delete these services${playbookSection === 'ucp' ? ', which are not part of UCP' : ''}: ${services.slice(0, MAX_LISTED_SERVICES).join(', ')}${more}`
+  const help =
+    'ask the owners of these services before you reset the cluster; their secrets, configs and networks are deleted too'
+  return createFinding('RB0839', [playbookSection], message, help)
 }

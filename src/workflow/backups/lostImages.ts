@@ -236,13 +236,9 @@ function mayBackupContainLostImages(
 }
 
 function reportUnreadableStore(reason: string, file: string): Finding {
-  return {
-    code: 'RB1124',
-    severity: 'note',
-    path: ['backup', 'to'],
-    message: `the registry has no images, and runbook cannot tell whether it had any, because the backup store cannot be read: ${reason}`,
-    help: `make the backup store readable, and test it with \`${formatCommand({ verb: 'backup list', file })}\``,
-  }
+  const message = `the registry has no images, and runbook cannot tell whether it had any, because the backup store cannot be read: ${reason}`
+  const help = `make the backup store readable, and test it with \`${formatCommand({ verb: 'backup list', file })}\``
+  return createFinding('RB1124', ['backup', 'to'], message, help)
 }
 
 function isUnmarkedBackupOfRunningRegistry(topology: Topology, facts: Facts, backup: BackupSummary): boolean {

@@ -1,5 +1,5 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { type Finding, means } from '../../findings/finding.ts'
+import { type Finding, means, createFinding } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import { listMissingHosts } from '../../plan/only.ts'
@@ -88,16 +88,14 @@ export function excludeHosts<
       : { ...finding, message: `${step} needs ${needed}, which ${leavesOut}`, help }
   })
   const needsSummary = missingHosts.length + dropped.length > 0 && !observed.findings.some(findRefusedStep)
-  const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => ({
-    code: 'RB0861',
-    severity: 'error',
-    path: [],
-    message: `${only === undefined ? `without ${excluded.join(', ')}` : 'with the chosen hosts alone'} at most ${up} of ${voters} voters of ${quorum} can be up, and ${step} would change it`,
-    help:
+  const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => {
+    const message = `${only === undefined ? `without ${excluded.join(', ')}` : 'with the chosen hosts alone'} at most ${up} of ${voters} voters of ${quorum} can be up, and ${step} would change it`
+    const help =
       only === undefined
         ? 'bring back enough of them, or declare those gone for good under `absent:`'
-        : `run it without ${flags}, or choose steps of your own alone`,
-  }))
+        : `run it without ${flags}, or choose steps of your own alone`
+    return createFinding('RB0861', [], message, help)
+  })
   return {
     ...observed,
     plan,

@@ -76,7 +76,7 @@ function checkHaproxyVersion(topology: Topology, spec: ManagedSpec, facts: Facts
     const message = `${origin} HAProxy ${release}; the configuration needs 1.8 or later`
     const help =
       "install a newer HAProxy on the load balancer host, or use NGINX by setting 'loadBalancer.kind: nginx' in the playbook"
-    return [{ code: 'RB0816', severity: 'error', path: ['loadBalancer'], host, message, help }]
+    return [createFinding('RB0816', ['loadBalancer'], message, help, host)]
   })
 }
 
@@ -86,7 +86,7 @@ function checkHaproxyCrashLoops(_topology: Topology, spec: ManagedSpec, facts: F
     if (restarts === undefined) return []
     const message = `HAProxy on ${host} keeps crashing: systemd has restarted it ${restarts} times`
     const help = `see why with 'journalctl -u haproxy' on ${host}`
-    return [{ code: 'RB0642', severity: 'warning', path: ['loadBalancer'], host, message, help }]
+    return [createFinding('RB0642', ['loadBalancer'], message, help, host)]
   })
 }
 
@@ -99,14 +99,14 @@ function checkRegistryKeepsClients(topology: Topology, spec: ManagedSpec, facts:
       const message = `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`
       const help =
         'to stay on the open-source registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`'
-      return [{ code: 'RB1061', severity: 'error', path: ['loadBalancer', 'dtr'], host, message, help }]
+      return [createFinding('RB1061', ['loadBalancer', 'dtr'], message, help, host)]
     }
     const replicas = nginxPools['dtr_https'] ?? listDtrHostsUpInBalancer(haproxyPools)
     if (topology.dtr || replicas.length === 0) return []
     const message = `load balancer ${host} routes clients to a registry on ${replicas.join(', ')} that is not in the playbook: apply would cut these clients off`
     const help =
       'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)'
-    return [{ code: 'RB0876', severity: 'error', path: ['loadBalancer'], host, message, help }]
+    return [createFinding('RB0876', ['loadBalancer'], message, help, host)]
   })
 }
 
@@ -124,7 +124,7 @@ function checkDrainedServers(topology: Topology, spec: ManagedSpec, facts: Facts
     const message = `these servers are drained in the load balancer on ${host}: ${drained.join(', ')}`
     const help =
       '`runbook apply` re-enables every drained server, so do not run it while these hosts are under maintenance'
-    return [{ code: 'RB0875', severity: 'warning', path: ['loadBalancer'], host, message, help }]
+    return [createFinding('RB0875', ['loadBalancer'], message, help, host)]
   })
 }
 

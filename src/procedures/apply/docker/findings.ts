@@ -33,7 +33,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     if (otherVersion !== version) {
       const message = `the Docker Engine versions differ: ${host} has Docker Engine ${version}, ${otherHost} has ${otherVersion}`
       const help = 'install the same Docker Engine version on all hosts before installing UCP'
-      findings.push({ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help })
+      findings.push(createFinding('RB0823', VERSION_PATH, message, help, host))
     }
     if (!firstHostByVersion.has(version)) firstHostByVersion.set(version, host)
   }
@@ -82,7 +82,7 @@ function checkPackagesMatchRunningEngine(
   if (/^\d+\.\d+\.\d+/.exec(version)?.[0] === packageVersion) return []
   const message = `${host} runs Docker Engine ${version}, but docker.install.packages would install version ${packageVersion} on new hosts`
   const help = `set docker.version: '${packageVersion}' to upgrade all hosts to that version, or list the packages of version ${version} in docker.install.packages`
-  return [{ code: 'RB0823', severity: 'warning', message, path: VERSION_PATH, host, help }]
+  return [createFinding('RB0823', VERSION_PATH, message, help, host)]
 }
 
 /** Warns that overlay networks may fill up: from Docker Engine 18.09 on, each node takes one IP address in every network. */
@@ -118,14 +118,9 @@ function checkOldApiClients(topology: Topology, facts: Facts): readonly Finding[
 }
 
 function reportMissingEngine(host: HostName): Finding {
-  return {
-    code: 'RB0821',
-    severity: 'error',
-    message: `Docker Engine is not installed on ${host}, and the playbook names no package source to install it from`,
-    path: ['docker'],
-    host,
-    help: 'add docker.install with a package source, or install the engine yourself',
-  }
+  const message = `Docker Engine is not installed on ${host}, and the playbook names no package source to install it from`
+  const help = 'add docker.install with a package source, or install the engine yourself'
+  return createFinding('RB0821', ['docker'], message, help, host)
 }
 
 function reportImpossibleEngineVersionChange(
@@ -140,5 +135,5 @@ function reportImpossibleEngineVersionChange(
       ? 'add a package source for the newer version under docker.install, or set docker.version to the installed version'
       : `set docker.version to the installed version, ${version}, and name its packages in docker.install: Docker Engine cannot be downgraded`
   const message = `${host} has Docker Engine ${version}, the playbook wants ${docker.version}`
-  return [{ code: 'RB0822', severity: 'error', message, path: VERSION_PATH, host, help }]
+  return [createFinding('RB0822', VERSION_PATH, message, help, host)]
 }

@@ -1,4 +1,4 @@
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { getOrCompute } from '../../../plan/cached.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
@@ -97,7 +97,7 @@ export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Fi
         : `add under 'steps', with 'from: NETWORK' beside 'ports' to let only that network in: ${step}`
     const help = isVrrp ? adviseAllowingVrrp(firewall, zone) : portAdvice
     const message = `${firewall} on ${hosts.join(', ')} blocks ${subject}${zone ? ` in zone ${zone}` : ''}`
-    return { code: 'RB1230', severity: 'warning', path: ['hosts', first], host: first, message, help }
+    return createFinding('RB1230', ['hosts', first], message, help, first)
   })
 }
 

@@ -54,14 +54,11 @@ export function checkOperatingSystems(topology: Topology, facts: Facts): readonl
 function checkCurlIsInstalled(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
     .filter(host => lookUpAnswer(machineQuery(host), facts)?.curl === false)
-    .map(host => ({
-      code: 'RB0801',
-      severity: 'error',
-      message: `curl is not installed on ${host}; runbook needs it to query Docker Engine and UCP`,
-      path: ['hosts', host],
-      host,
-      help: `install curl on ${host}: apt-get install curl, or yum install curl`,
-    }))
+    .map(host => {
+      const message = `curl is not installed on ${host}; runbook needs it to query Docker Engine and UCP`
+      const help = `install curl on ${host}: apt-get install curl, or yum install curl`
+      return createFinding('RB0801', ['hosts', host], message, help, host)
+    })
 }
 
 function checkCurlIsUnconfined(topology: Topology, facts: Facts): readonly Finding[] {
@@ -87,14 +84,12 @@ function checkBackupTools({ backup, docker, registry }: Topology, facts: Facts):
 function checkLoginsAreRoot(topology: Topology, facts: Facts): readonly Finding[] {
   return topology.docker.hosts
     .filter(host => lookUpAnswer(machineQuery(host), facts)?.root === false)
-    .map(host => ({
-      code: 'RB0805',
-      severity: 'warning',
-      message: `commands on ${host} do not run as root: steps that install packages, start services or write to /etc will fail`,
-      path: ['hosts', host],
-      host,
-      help: 'log in as root, or allow sudo on that host; steps that only use Docker also work for a user in the group docker',
-    }))
+    .map(host => {
+      const message = `commands on ${host} do not run as root: steps that install packages, start services or write to /etc will fail`
+      const help =
+        'log in as root, or allow sudo on that host; steps that only use Docker also work for a user in the group docker'
+      return createFinding('RB0805', ['hosts', host], message, help, host)
+    })
 }
 
 function checkHostnames(hosts: readonly HostName[], topology: Topology, facts: Facts): readonly Finding[] {
@@ -162,12 +157,9 @@ export function formatClockSkew(seconds: number): string {
 }
 
 function checkClockSkew(hosts: readonly HostName[], facts: Facts): readonly Finding[] {
-  return findSkewedClocks(hosts, facts, MAX_CLOCK_SKEW_SECONDS).map(({ host, seconds }) => ({
-    code: 'RB0804',
-    severity: 'warning',
-    message: `the clock of host ${host} is out of sync: it is about ${formatClockSkew(seconds)}`,
-    path: ['hosts', host],
-    host,
-    help: `check that NTP is running on ${host} (timedatectl status, chronyc tracking)`,
-  }))
+  return findSkewedClocks(hosts, facts, MAX_CLOCK_SKEW_SECONDS).map(({ host, seconds }) => {
+    const message = `the clock of host ${host} is out of sync: it is about ${formatClockSkew(seconds)}`
+    const help = `check that NTP is running on ${host} (timedatectl status, chronyc tracking)`
+    return createFinding('RB0804', ['hosts', host], message, help, host)
+  })
 }

@@ -59,16 +59,10 @@ function reportLossOfSchema1(spec: RegistrySpec, facts: Facts): readonly Finding
 
 function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   if (!lookUpAnswer(registryMemberQuery(spec, host), facts)?.readOnly) return []
-  return [
-    {
-      code: 'RB1051',
-      severity: 'warning',
-      path: ['registry'],
-      host,
-      message: `the registry on ${host} is read-only and refuses every push`,
-      help: "run 'runbook apply' to make the registry accept pushes again. If a garbage collection or a move of the images is still running, wait for it to finish instead",
-    },
-  ]
+  const message = `the registry on ${host} is read-only and refuses every push`
+  const help =
+    "run 'runbook apply' to make the registry accept pushes again. If a garbage collection or a move of the images is still running, wait for it to finish instead"
+  return [createFinding('RB1051', ['registry'], message, help, host)]
 }
 
 function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
@@ -78,16 +72,9 @@ function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostNam
   const isOwnRegistry =
     lookUpAnswer(runningQuery(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
   if (isOwnRegistry) return []
-  return [
-    {
-      code: 'RB1055',
-      severity: 'error',
-      path: ['registry', 'port'],
-      host,
-      message: `port ${spec.port} on ${host} is taken by ${describeListener(listener)}`,
-      help: `change 'registry.port' in the playbook, or stop and disable the program that uses the port. To find that program, run 'ss -ltnp' or 'docker ps' on host ${host}`,
-    },
-  ]
+  const message = `port ${spec.port} on ${host} is taken by ${describeListener(listener)}`
+  const help = `change 'registry.port' in the playbook, or stop and disable the program that uses the port. To find that program, run 'ss -ltnp' or 'docker ps' on host ${host}`
+  return [createFinding('RB1055', ['registry', 'port'], message, help, host)]
 }
 
 function reportUidSharedWithUser({ uid }: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {

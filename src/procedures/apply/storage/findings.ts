@@ -53,7 +53,7 @@ function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonl
   const names = [...new Set(otherClusters)].join(', ')
   const message = `the registry of another cluster (${names}) already keeps its images in this storage`
   const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${otherClusters[0]}.* from the storage`
-  return [{ code: 'RB0872', severity: 'error', path: ['storage'], message, help }]
+  return [createFinding('RB0872', ['storage'], message, help)]
 }
 
 function checkStorageIsReadable(topology: Topology, facts: Facts): readonly Finding[] {
@@ -64,7 +64,7 @@ function checkStorageIsReadable(topology: Topology, facts: Facts): readonly Find
     const message = `runbook cannot test ${topology.storage.kind} storage directly from the replica hosts`
     const help =
       'runbook will test the storage once the registry is running, by pushing a test image and pulling it from every replica'
-    return [{ code: 'RB0870', severity: 'note', path: ['storage'], message, help }]
+    return [createFinding('RB0870', ['storage'], message, help)]
   }
   return hosts.flatMap(host => {
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)

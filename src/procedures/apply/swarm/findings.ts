@@ -1,7 +1,7 @@
 import { listDroppedNodeQueries } from '../../../diagnosis/droppedNodes.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { SwarmSpec, Topology } from '../../../playbook/topology.ts'
@@ -67,12 +67,9 @@ function checkImmutableSettings(swarm: SwarmSpec, primary: HostName, facts: Fact
   ] as const
   return settings
     .filter(([, current, wanted]) => wanted !== undefined && wanted !== current)
-    .map(([key, current, wanted = '']) => ({
-      code: 'RB0813',
-      severity: 'error',
-      message: `the swarm was created with the setting ${key} = ${current}, but the playbook says ${wanted}`,
-      path: ['swarm', key],
-      host: primary,
-      help: `change the setting back to ${current} in the playbook: it cannot be changed after the swarm is created`,
-    }))
+    .map(([key, current, wanted = '']) => {
+      const message = `the swarm was created with the setting ${key} = ${current}, but the playbook says ${wanted}`
+      const help = `change the setting back to ${current} in the playbook: it cannot be changed after the swarm is created`
+      return createFinding('RB0813', ['swarm', key], message, help, primary)
+    })
 }

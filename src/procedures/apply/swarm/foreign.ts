@@ -6,7 +6,7 @@ import { lacksManagerState, listKnownManagers } from '../../../diagnosis/orphans
 import { diagnoseSwarm, findForeignNodes } from '../../../diagnosis/swarm.ts'
 import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
 import { getUcpVersion } from '../../../diagnosis/ucpNodes.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -48,7 +48,7 @@ function checkPrimaryIsNoStrandedNode(topology: Topology, host: HostName, facts:
   const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) do not answer it`
   const help =
     'bring these managers back. If they are gone for good, `runbook recover FILE` names the procedure to follow'
-  return [{ code: 'RB0840', severity: 'error', path: ['hosts', host], host, message, help }]
+  return [createFinding('RB0840', ['hosts', host], message, help, host)]
 }
 
 function createForeignSwarmFinding(

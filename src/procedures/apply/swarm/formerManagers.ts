@@ -3,7 +3,7 @@ import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { wasGivenUp, diagnoseHost, getHaltReason, hasManagerState } from '../../../diagnosis/hosts.ts'
 import { lacksManagerState } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -47,5 +47,5 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   const section = getClusterSectionName(topology)
   const message = `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`
   const help = `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`
-  return [{ code: 'RB1210', severity: 'error', path: [section, 'managers'], message, help }]
+  return [createFinding('RB1210', [section, 'managers'], message, help)]
 }

@@ -1,7 +1,7 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import { reportsNoSwarm, diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { machineQuery } from '../../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isIpAddress, normalizeIp } from '../../../plan/ip.ts'
@@ -22,7 +22,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
     if (lookUpAnswer(machineQuery(host), facts)?.hostname === listedName) return []
     const message = `the swarm lists host ${host} under its old hostname ${listedName}`
     const help = `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`
-    return [{ code: 'RB0837', severity: 'error', message, path: ['hosts', host], host, help }]
+    return [createFinding('RB0837', ['hosts', host], message, help, host)]
   })
 }
 
@@ -41,16 +41,13 @@ export function checkDuplicateNodeNames(
     .map(node => node.hostname)
   return [...spec.managers, ...spec.workers]
     .filter(host => reportsNoSwarm(facts, host) && liveNames.includes(host))
-    .map(host => ({
-      code: 'RB0828',
-      severity: 'error',
-      message: `host ${host} cannot join: another machine named ${host} is already an active node in the swarm of manager ${primaryManager}`,
-      path: ['hosts', host],
-      host,
-      help:
+    .map(host => {
+      const message = `host ${host} cannot join: another machine named ${host} is already an active node in the swarm of manager ${primaryManager}`
+      const help =
         `see whether ${primaryManager} at ${topology.hosts[primaryManager]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
-        `if ${host} was just rebuilt or has just left the swarm, try again in a minute`,
-    }))
+        `if ${host} was just rebuilt or has just left the swarm, try again in a minute`
+      return createFinding('RB0828', ['hosts', host], message, help, host)
+    })
 }
 
 /** Reports managers that advertise another address than the playbook's. A manager cannot change its address. */

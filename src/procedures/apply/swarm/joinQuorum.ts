@@ -2,7 +2,7 @@ import { type ClusterSpec, getClusterSectionName } from '../../../compile/cluste
 import { getHaltReason } from '../../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -61,5 +61,6 @@ export function checkJoinKeepsQuorum(
     )
   const message = `${joining} cannot safely join as a manager while ${reason}: during the join only ${up} of ${voters.length + 1} managers would be up, and a quorum needs ${needed}`
   const path = [section, 'managers']
-  return [{ code: 'RB0827', severity: 'error', message, path, host: joining, help: advice.join('; ') }]
+  const help = advice.join('; ')
+  return [createFinding('RB0827', path, message, help, joining)]
 }

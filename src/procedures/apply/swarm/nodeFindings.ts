@@ -99,13 +99,6 @@ export function checkDrainedNodes(topology: Topology, facts: Facts): readonly Fi
     const { host, id } = node
     const message = `${host} is ${describeClosedNode(node)}`
     const help = `if that is not intended, run: docker node update --availability active ${id}`
-    return {
-      code: 'RB0831',
-      severity: 'warning',
-      message,
-      path: [getClusterSectionName(topology)],
-      host,
-      help,
-    }
+    return createFinding('RB0831', [getClusterSectionName(topology)], message, help, host)
   })
 }

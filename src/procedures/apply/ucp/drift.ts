@@ -1,6 +1,6 @@
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { isNodeIdStaleForHost, listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
@@ -41,16 +41,9 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   const [host] = running
   if (host === undefined || running.some(manager => lookUpAnswer(ucpPingQuery(ucp, manager), facts) !== null))
     return []
-  return [
-    {
-      code: 'RB0838',
-      severity: 'error',
-      message: `UCP is running on ${running.join(', ')}, but does not listen on port ${ucp.controllerPort}, which the playbook names`,
-      path: ['ucp', 'controllerPort'],
-      host,
-      help: `set ucp.controllerPort to the port that UCP was installed with; 'docker port ucp-controller' on ${host} shows it`,
-    },
-  ]
+  const message = `UCP is running on ${running.join(', ')}, but does not listen on port ${ucp.controllerPort}, which the playbook names`
+  const help = `set ucp.controllerPort to the port that UCP was installed with; 'docker port ucp-controller' on ${host} shows it`
+  return [createFinding('RB0838', ['ucp', 'controllerPort'], message, help, host)]
 }
 
 /**
@@ -109,13 +102,13 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
     const message = `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`
     const help =
       "to keep DTR, add the `dtr:` section back to the playbook. To remove DTR, back it up first, then accept RB0834 with the backup's location as the reason"
-    return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
+    return [createFinding('RB0834', ['ucp'], message, help)]
   }
   if (unchecked.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
   const message = `apply would remove ${unchecked.join(', ')} from the swarm, but a DTR registry that the playbook omits may run there, and runbook could not check that`
   const help =
     'to keep DTR, add the `dtr:` section and its hosts back to the playbook. If DTR no longer exists, accept RB0834, or delete its leftover network on a manager: docker network rm dtr-ol'
-  return [{ code: 'RB0834', severity: 'error', message, path: ['ucp'], help }]
+  return [createFinding('RB0834', ['ucp'], message, help)]
 }
 
 function checkNodeRoles(
@@ -135,19 +128,12 @@ function checkNodeRoles(
       node.state === 'ready'
         ? `on ${primaryManager}: docker node promote ${node.id}; wait until its UCP answers, then run this again`
         : `do not promote ${host} while it is down, and run \`runbook repair FILE\``
-    return [
-      {
-        code: 'RB0844',
-        severity: 'error',
-        message: isManager
-          ? `${host} is a manager, the playbook wants a worker`
-          : `${host} is a worker, the playbook wants a manager`,
-        path: ['ucp', isManager ? 'workers' : 'managers'],
-        host,
-        help: isManager
-          ? `once all other managers are healthy, run on ${primaryManager}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
-          : promotionHelp,
-      },
-    ]
+    const message = isManager
+      ? `${host} is a manager, the playbook wants a worker`
+      : `${host} is a worker, the playbook wants a manager`
+    const help = isManager
+      ? `once all other managers are healthy, run on ${primaryManager}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
+      : promotionHelp
+    return [createFinding('RB0844', ['ucp', isManager ? 'workers' : 'managers'], message, help, host)]
   })
 }

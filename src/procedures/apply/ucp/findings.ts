@@ -121,7 +121,7 @@ function checkVersionChange(
     if (version === undefined || compareVersions(version, ucp.version) <= 0) return []
     const message = `${host} runs UCP ${version}, the playbook wants ${ucp.version}`
     const help = `UCP cannot be downgraded. Your checkout may be older than what runs: run \`git pull\`, or write ${version}`
-    return [{ code: 'RB0841', severity: 'error', message, path, host, help }]
+    return [createFinding('RB0841', path, message, help, host)]
   })
   const route = planUcpUpgradePath(ucp, facts)
   if (downgrades.length > 0 || from === undefined || route === undefined) return downgrades
@@ -159,20 +159,13 @@ function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] 
     const state = lookUpAnswer(bootstrapperQuery(host), facts)?.state
     if (state === undefined) return []
     const running = state === 'running'
-    return [
-      {
-        code: 'RB0842',
-        severity: 'error',
-        message: running
-          ? `a UCP bootstrapper is running on ${host}`
-          : `a container 'ucp' is left over on ${host} (${state})`,
-        path: ['ucp'],
-        host,
-        help: running
-          ? `wait for it, or look at it with: docker logs ucp`
-          : `see what it did with docker logs ucp, then remove it: docker rm ucp`,
-      },
-    ]
+    const message = running
+      ? `a UCP bootstrapper is running on ${host}`
+      : `a container 'ucp' is left over on ${host} (${state})`
+    const help = running
+      ? `wait for it, or look at it with: docker logs ucp`
+      : `see what it did with docker logs ucp, then remove it: docker rm ucp`
+    return [createFinding('RB0842', ['ucp'], message, help, host)]
   })
 }
 
@@ -180,31 +173,17 @@ function checkAdminLogin(topology: Topology, ucp: UcpSpec, host: HostName, facts
   if (!topology.dtr) return []
   if (lookUpAnswer(ucpConfigQuery(ucp, host, 'scheduling_configuration'), facts)?.login !== 'refused')
     return []
-  return [
-    {
-      code: 'RB0845',
-      severity: 'error',
-      message: `UCP on ${host} refuses the password of '${ucp.adminUsername}'`,
-      path: ['ucp', 'adminPassword'],
-      host,
-      help: `check the password in ${ucp.adminPassword.secret} by logging in to UCP with it in a browser`,
-    },
-  ]
+  const message = `UCP on ${host} refuses the password of '${ucp.adminUsername}'`
+  const help = `check the password in ${ucp.adminPassword.secret} by logging in to UCP with it in a browser`
+  return [createFinding('RB0845', ['ucp', 'adminPassword'], message, help, host)]
 }
 
 function checkInstallAddress(topology: Topology, host: HostName): readonly Finding[] {
   const address = topology.hosts[host]?.address ?? ''
   if (isIpAddress(address)) return []
-  return [
-    {
-      code: 'RB0847',
-      severity: 'error',
-      message: `the UCP installer needs an IP address for ${host}, but the playbook gives the DNS name '${address}'`,
-      path: ['hosts', host, 'address'],
-      host,
-      help: "set the host's address to the IP address at which the other hosts reach it",
-    },
-  ]
+  const message = `the UCP installer needs an IP address for ${host}, but the playbook gives the DNS name '${address}'`
+  const help = "set the host's address to the IP address at which the other hosts reach it"
+  return [createFinding('RB0847', ['hosts', host, 'address'], message, help, host)]
 }
 
 type Role = 'manager' | 'worker'
