@@ -41,7 +41,9 @@ export async function assessCluster(
     return judgeDataItem(isMissingFromBackup ? { ...dataItem, inBackup: 'no' } : dataItem, facts, losses)
   })
   const isServed = reachVerdict(services, data, 'well') === 'ok'
-  const isHealthy = isServed && machineState === 'ok'
+  // A backup that is due is no damage to a member.
+  const ofMembers = { ...machines, rows: machines.rows.filter(({ item }) => item !== 'backup') }
+  const isHealthy = isServed && getMachineState(ofMembers) === 'ok'
   // Members that have all lost their disks are still listed in their storage.
   const isNothingInstalled =
     machineState === 'absent' && isRegistryYetToBeInstalled(diagnosis.groups.registry)

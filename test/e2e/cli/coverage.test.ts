@@ -2,10 +2,12 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
+import { withPin } from '../../../src/products/stacks/pin.ts'
+import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { checkStoreOutlastsJob } from '../../../src/workflow/apply/planGuards.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { captureIo } from './captureIo.ts'
-import { editPlaybook, installForTest, type Operated, succeed } from './operated.ts'
+import { editFile, editPlaybook, installForTest, type Operated, succeed } from './operated.ts'
 
 const ENCRYPT = 'encrypt: { identity: file:backup.agekey }'
 const BACKUP = `backup: { to: { directory: backups }, ${ENCRYPT} }\n`
@@ -123,6 +125,17 @@ describe('status looks in the store', () => {
     rmSync(join(site.folder, 'backup.agekey'))
     await expectExit(site, 'status FILE', exits.ok, 'checksums match')
   })
+})
+
+it('advises no repair if only a backup and a pin are due', async () => {
+  const site = await installForTest('volumes')
+  editFile(site, 'files/orders/compose.yml', 'node.hostname == w1', 'node.role == worker')
+  await succeed(site, 'runbook apply volumes.yml --yes')
+  const database = Object.values(getSwarms(site.simulation))[0].stacks.shop.services.shop_db
+  database.spec = withPin(database.spec, undefined)
+  const { text } = await site.type('runbook status volumes.yml --verbose')
+  expect(text).toContain('runbook backup create')
+  expect(text).not.toContain('runbook repair')
 })
 
 it('refuses a store inside the checkout of a CI job', async () => {
