@@ -227,7 +227,7 @@ const FLAW_LABELS = {
   marked: 'MARKED',
   damaged: 'DAMAGED',
   missing: 'NOT IN THE STORE',
-  incomplete: 'INCOMPLETE',
+  incomplete: 'LACKS DATA',
   failed: 'FAILED',
   trial: 'FAILED ITS TEST RESTORE',
 }
