@@ -269,7 +269,7 @@ export function createFailedRunAdviser(
     if (suggestedVerb !== 'resume') return undefined
     const mayResumeLackQuorum = Object.values(quorums).some(({ spare }) => spare < 0)
     if (mayResumeLackQuorum) return adviseAsStatusWould?.(startedRun, true)
-    return adviseIfVolumeRestoreFailed(startedRun, report)
+    return adviseIfVolumeRestoreFailed(startedRun, report) ?? adviseIfServiceLoadFailed(startedRun, report)
   }
 }
 
@@ -307,5 +307,25 @@ export function adviseIfVolumeRestoreFailed(
     `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${olderRestore}\`.`,
     ...(restOfRestore ? [`The other volumes need not wait: \`${restOfRestore}\`.`] : []),
     `next: ${hasFailedAgain && !next.includes('--replan') ? restOfRestore || listing : next}`,
+  ]
+}
+
+/** The same for a declared service whose dump has failed to load. */
+export function adviseIfServiceLoadFailed(
+  { plan, origin: { by, named: file } }: PlanWithOrigin,
+  { run, next }: RunReport,
+): readonly string[] | undefined {
+  const failed = plan.steps.find(
+    ({ id, kind }) => kind === 'service.load' && run.steps.get(id)?.failure?.why === 'exit',
+  )
+  if (!failed || by?.verb !== 'restore') return undefined
+  const service = getSubject(failed)
+  const restore = formatCommand({ verb: 'restore', file, flags: { backup: 'NAME', service } })
+  const listing = formatCommand({ verb: 'backup list', file })
+  const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1
+  return [
+    `Clients that were kept away from ${service} stay out until a restore of it has ended.`,
+    `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${restore}\`.`,
+    `next: ${hasFailedAgain && !next.includes('--replan') ? listing : next}`,
   ]
 }

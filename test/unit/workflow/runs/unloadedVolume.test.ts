@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest'
 import type { RunReport } from '../../../../src/views/summary.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
-import { adviseIfVolumeRestoreFailed } from '../../../../src/workflow/runs/outdated.ts'
+import {
+  adviseIfServiceLoadFailed,
+  adviseIfVolumeRestoreFailed,
+} from '../../../../src/workflow/runs/outdated.ts'
 
 const script = (name: string, arg: string) => ({ exec: { argv: ['sh', '-c', '', name, arg] } })
 const fill = (volume: string, service: string) => ({
@@ -26,4 +29,19 @@ it.each([
   expect(adviseIfVolumeRestoreFailed({ plan, origin } as unknown as StoredRun, report)?.join(' ')).toMatch(
     advice,
   )
+})
+
+it.each([
+  [1, 'runbook resume 1'],
+  [2, 'runbook backup list site.yml'],
+])('advises another backup for a service whose load fails at attempt %i', (attempt, next) => {
+  const plan = { steps: [{ id: 'service.load@db1:galera', kind: 'service.load', run: [] }] }
+  const origin = { named: 'site.yml', by: { verb: 'restore', set: 'monday' } }
+  const steps = new Map([['service.load@db1:galera', { state: 'failed', attempt, failure: { why: 'exit' } }]])
+  const report = { run: { steps }, next: 'runbook resume 1' } as unknown as RunReport
+  expect(adviseIfServiceLoadFailed({ plan, origin } as unknown as StoredRun, report)).toEqual([
+    'Clients that were kept away from galera stay out until a restore of it has ended.',
+    expect.stringContaining('run `runbook restore site.yml --backup NAME --service galera`'),
+    `next: ${next}`,
+  ])
 })
