@@ -1419,3 +1419,6 @@ a killed restore does not wait for a storage that is down:
 a repair finishes the cleanup of a killed backup:
   - 'volumes: set stacks.store.volumes.uploads.stop true; next-run killed 12 0; backup create; follow-advice'
   - abandon 0 volume.start; never resume
+a backup that a failed restore has read outlasts backup.keep for a day:
+  - 'volumes: next-run fails 1 0; restore --volume store_uploads; follow-advice; backup create; backup create; days-pass 1; backup create'
+  - restore 15; backup create 0; backup create 0; backup create 0

@@ -118,6 +118,8 @@ export interface Site {
   keepsNoRecord?: true
   /** The uploads in each complete backup set, and whether images were lost when it was made. */
   readonly backups: { [backupName: string]: { uploads: readonly string[]; readonly showsLoss: boolean } }
+  /** For each backup set, when a command that was reading it last failed or was killed. */
+  readonly failedReadMs: { [backupName: string]: number }
 }
 
 export const START_MS = Date.UTC(2027, 0, 1)
@@ -169,6 +171,7 @@ export function createSite(kind: Kind): Site {
     takenBack: new Set(),
     hasFinalLoss: false,
     backups: {},
+    failedReadMs: {},
   }
 }
 

@@ -54,6 +54,25 @@ export function listCompleteBackups(): readonly BackupSet[] {
     .map(readSet)
 }
 
+/** Returns the readers that the program has noted in each backup set, as a text. Leaves out the sets without any. */
+export function readBackupReaders(): ReadonlyMap<string, string> {
+  const notes = listBackups().flatMap(backupName => {
+    const path = join(backupsFolder, backupName, 'in-use.json')
+    return existsSync(path) ? [[backupName, readFileSync(path, 'utf8')] as const] : []
+  })
+  return new Map(notes.filter(([, note]) => !note.includes('"readers":[]')))
+}
+
+/** Notes the sets that a failed command has begun to read. @param before the readers when it began */
+export function noteFailedReads(site: Site, before: ReadonlyMap<string, string>): void {
+  for (const [backupName, readers] of readBackupReaders())
+    if (readers !== before.get(backupName)) site.failedReadMs[backupName] = site.simulation.clockMs
+}
+
+/** True for a day after a restore of this set has failed, unless the program has let the set go. */
+export const isBackupProtected = ({ failedReadMs, simulation }: Site, backupName: string): boolean =>
+  simulation.clockMs - (failedReadMs[backupName] ?? 0) < 86_400_000 && readBackupReaders().has(backupName)
+
 /** Returns the time at which a backup set was begun, which its name tells. */
 export const getStartMs = (backupName: string): number =>
   Date.parse(backupName.replace(/^(....)(..)(..T..)(..)(..Z).*/, '$1-$2-$3:$4:$5'))

@@ -20,7 +20,7 @@ import {
 import { sha256Hex } from '../../../../src/plan/canonical.ts'
 import { getSimulatedUcp, readTomlSetting } from '../../../../src/simulated/state/ucp.ts'
 import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
-import { findWorkingSwarm, isBackupFresh, listCompleteBackups } from './data.ts'
+import { findWorkingSwarm, isBackupFresh, isBackupProtected, listCompleteBackups } from './data.ts'
 import { hasStore } from './rows.ts'
 import { folder, listManagers, listNodes, listStepHosts, type Site } from '../site.ts'
 
@@ -250,7 +250,9 @@ const backupChecks = {
       backupSet => clusterOf(backupSet) === clusterOf() && !site.backups[backupSet.set]?.showsLoss,
     )
     const isNewestMarked = counted.at(-1) !== backupSets.at(-1)
-    return !backup || isNewestMarked || counted.length <= backup.keep
+    // The later sets stay with a protected one, since its restore may take newer parts from them.
+    const isOldestProtected = counted[0] !== undefined && isBackupProtected(site, counted[0].set)
+    return !backup || isNewestMarked || counted.length <= backup.keep || isOldestProtected
   },
 } satisfies { readonly [key: string]: Check }
 

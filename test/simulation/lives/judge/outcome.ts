@@ -6,7 +6,13 @@ import { describeEnding, findCommand } from '../story.ts'
 import type { Screen } from '../terminal.ts'
 import { loadReleaseOnFormerHosts } from './byHand.ts'
 import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites, noteBackups } from './copies.ts'
-import { findWorkingSwarm, listCompleteBackups, noteUnlockKey } from './data.ts'
+import {
+  findWorkingSwarm,
+  listCompleteBackups,
+  noteFailedReads,
+  noteUnlockKey,
+  readBackupReaders,
+} from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
 import { listWorkingMembers } from './healthyMembers.ts'
 import { listDroppedReplicas } from './members.ts'
@@ -80,6 +86,7 @@ export function watchCommandLine(
   const verb = findCommand(command)
   const [wasDamaged, locks, leftLocks] = [witness.isDamaged, listLocks(site), countLeftLocks(site)]
   const [unreadableWrites, droppedReplicas] = [listUnreadableWrites(site), listDroppedReplicas(site)]
+  const backupReaders = readBackupReaders()
   const before = {
     newestSet: listCompleteBackups().at(-1)?.set,
     isUntouched: !wasDamaged && site.playbook === site.wellPlaybook,
@@ -98,6 +105,7 @@ export function watchCommandLine(
   return (screen, { advisedBy, wasAdviserOvertaken, wasOvertaken, wasInterleaved }) => {
     forgetDiscardedWrites(site, unreadableWrites)
     noteBackups(site)
+    if (screen.code !== exits.ok) noteFailedReads(site, backupReaders)
     noteUnlockKey(site)
     loadReleaseOnFormerHosts(site)
     const { code, errors, effects, hadMishap } = screen
