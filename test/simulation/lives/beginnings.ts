@@ -15,7 +15,7 @@ export interface Beginning {
 const beginnings = new Map<string, Beginning | undefined>()
 
 /** Other events are quicker to play than to copy. */
-const COSTLY_EVENT = /^(follow-advice|apply|backup|collect|drill|reset|restore)\b/
+const COSTLY_EVENT = /^(follow-advice|apply|backup|collect|drill|repair|reset|restore)\b/
 
 /** @param lives the kind and the events of each, sorted */
 export function shareBeginnings(lives: readonly (readonly string[])[]): void {

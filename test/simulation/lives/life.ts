@@ -39,6 +39,8 @@ export interface Life {
   readonly wellAfter: readonly number[]
   /** Each fault as 'RULE: WORDS', with the number of events after which it first showed. */
   readonly faults: ReadonlyMap<string, number>
+  /** True if the life has ended after a `repair` that lacked the stage in which it was to be killed. */
+  readonly isSurplus: boolean
 }
 
 /** Time between two events. */
@@ -58,21 +60,22 @@ export async function playLife(
   const terminal = beginning?.resume() ?? (await install(kind))
   const { site, story, witness } = terminal
   const [events, wellAfter] = [[...(beginning?.events ?? [])], [...(beginning?.wellAfter ?? [])]]
+  const isSurplus = (): boolean => events.at(-1) === 'repair' && terminal.mishap?.kind === 'killed-in-stage'
   let error: Error | undefined
   try {
-    for (let event; (event = nextEvent(site, events.length)) !== undefined;) {
+    for (let event; !isSurplus() && (event = nextEvent(site, events.length)) !== undefined;) {
       witness.eventCount = events.push(event)
       await playEvent(terminal, event)
       if (event === 'follow-advice' && !witness.isDamaged) wellAfter.push(events.length)
       saveIfShared(terminal, events, wellAfter)
     }
-    await finishLife(terminal)
+    if (!isSurplus()) await finishLife(terminal)
   } catch (thrown) {
     error = thrown as Error
     if (!(error instanceof DeadEnd)) story.push({ line: error.stack ?? '' })
   }
   judgeEnd(terminal, error, expectations)
-  return { kind, events, story, wellAfter, faults: witness.faults }
+  return { kind, events, story, wellAfter, faults: witness.faults, isSurplus: isSurplus() }
 }
 
 /** Repairs all outages, follows the advice, and removes what has left the playbook. */
@@ -147,7 +150,9 @@ function changeSite(terminal: Terminal, event: string): readonly string[] {
   else if (name === 'own-steps') {
     const vars = { release: Number(first), swappiness: 10 * Number(first), users: [`user${first}`] }
     savePlaybook(site, { ...site.playbook, vars, steps: site.kind.customSteps ?? [] })
-  } else if (name === 'next-run')
+  } else if (name === 'next-run' && first === 'killed-in-stage')
+    terminal.mishap = { kind: first, stages: Number(rest[0]), percent: Number(rest[1]) }
+  else if (name === 'next-run')
     terminal.mishap = { kind: first as Mishap['kind'], effects: Number(rest[0]), calls: Number(rest[1]) }
   else if (name === 'rotate') {
     site.secrets.push((site.env[first] = `Pa55-rotated-${site.secrets.length}-x`))

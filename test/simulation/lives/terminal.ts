@@ -13,6 +13,7 @@ import { type CallHooks, Hosts } from './hosts.ts'
 import { watchCommandLine, watchStage } from './judge/outcome.ts'
 import { Witness } from './judge/witness.ts'
 import { fileOf, folder, type Site } from './site.ts'
+import { isKillDue, type StageKill } from './stageKill.ts'
 import { describeScreen, findCommand, listFindingCodes, nameStage } from './story.ts'
 import { time } from './virtualTime.ts'
 
@@ -72,7 +73,7 @@ export class Terminal {
   readonly screens: Screen[] = []
   /** One line for each event, command, answer of a person, and change of what the client gets. */
   readonly story: { readonly line: string; readonly screen?: Screen }[] = []
-  mishap: Mishap | undefined
+  mishap: Mishap | StageKill | undefined
   /** Called at each moment at which a mishap could strike: after a call to a host has been sent. */
   onCall: ((controller: Controller) => void) | undefined
   /** Number of mishaps that have happened. */
@@ -188,6 +189,7 @@ export class Terminal {
     controller.healthyMembers = this.witness.beginStage(`runbook ${command}`)
     const judgeStage = watchStage(this.site, this.witness, command)
     const struckBefore = this.struck
+    if (this.mishap?.kind === 'killed-in-stage') this.mishap.stages--
     controller.endStage = code => {
       controller.endStage = undefined
       judgeStage(this.struck > struckBefore)
@@ -195,7 +197,14 @@ export class Terminal {
       const codes = new Set(controller.plan?.findings.map(({ finding }) => finding.code))
       this.story.push({ line: ['stage', command, '=>', code, ...codes, ...controller.steps].join(' ') })
     }
-    return code => controller.endStage?.(controller.isDead ? KILLED : code)
+    return code => {
+      // A stage that has run fewer steps than its plan has forecast is killed at its end.
+      if (this.mishap?.kind === 'killed-in-stage' && this.mishap.stages === 0) {
+        this.takeMishap()
+        controller.kill(false)
+      }
+      controller.endStage?.(controller.isDead ? KILLED : code)
+    }
   }
 
   private createHooks(controller: Controller, command: string): CallHooks {
@@ -217,9 +226,12 @@ export class Terminal {
         if (controller.effectsOfStage++ > 0 && this.lastActor !== controller && !controller.isDead)
           this.wasInterleaved = true
         this.lastActor = controller
+        if (this.mishap?.kind === 'killed-in-stage' && isKillDue(this.mishap, controller))
+          this.mishap = { kind: 'killed', effects: 0, calls: 0 }
         const { mishap } = this
-        if (mishap === undefined || mishap.kind === 'query-times-out' || --mishap.effects > 0)
+        if (mishap === undefined || mishap.kind === 'query-times-out' || mishap.kind === 'killed-in-stage')
           return undefined
+        if (--mishap.effects > 0) return undefined
         if (mishap.kind !== 'fails' && mishap.kind !== 'hangs') return undefined
         this.takeMishap()
         return mishap.kind
@@ -227,7 +239,8 @@ export class Terminal {
       afterSending: host => {
         this.onCall?.(controller)
         const { mishap } = this
-        if (!isExposed || !mishap || mishap.effects > 0 || /fails|hangs|query/.test(mishap.kind)) return false
+        if (!isExposed || !mishap || mishap.kind === 'killed-in-stage') return false
+        if (mishap.effects > 0 || /fails|hangs|query/.test(mishap.kind)) return false
         if (mishap.calls-- > 0) return false
         this.takeMishap()
         this.strike(mishap.kind, controller, host)

@@ -19,10 +19,11 @@ import {
   moments,
   siteFailures,
 } from './groups.ts'
+import { listKilledRepairs } from './killedRepairs.ts'
 
 /** One life of the enumeration. */
 export interface Case {
-  /** A group of groups.ts, or `pairs`, `whole-groups`, `whole-sites` or `awkward`. */
+  /** A group of groups.ts, or `pairs`, `whole-groups`, `whole-sites`, `awkward` or `killed-repairs`. */
   readonly group: string
   /** Such as `dtr-replicas edit d1=wiped d3=off`. */
   readonly title: string
@@ -183,6 +184,9 @@ export function listCases(usesSymmetry = true): readonly Case[] {
     ),
     ...kinds.flatMap(kind => listWholeGroups(kind).map(lost => combineFailures('whole-groups', kind, lost))),
     ...kinds.flatMap(listAwkward),
+    ...listKilledRepairs().map(({ words, kind, events }) =>
+      createCase('killed-repairs', words, kind, events),
+    ),
   ]
   const seen = new Set<string>()
   return all.filter(({ life }) => !seen.has(life) && seen.add(life))

@@ -17,7 +17,7 @@ interface Member {
 }
 
 /** m1 is succeeded by m6, and m2 by m7. */
-const nameSuccessor = (host: string): string => host.replace(/\d$/, digit => String(Number(digit) + 5))
+export const nameSuccessor = (host: string): string => host.replace(/\d$/, digit => String(Number(digit) + 5))
 
 const abandon = (host: string): string => `abandon ${host} ${nameSuccessor(host)}`
 

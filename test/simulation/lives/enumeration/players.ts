@@ -55,13 +55,22 @@ export function serveAsPlayer(): void {
     process.on(signal, (_: string, number?: number) => number !== undefined && process.exit(128 + number))
   const play = async ({ lives, tell, withoutRecipe }: Batch): Promise<void> => {
     ;(recipes as typeof all).splice(0, Infinity, ...all.filter(({ name }) => name !== withoutRecipe))
+    /** The events before the last repair that had too few stages. The lives with a kill in a later stage follow at once. */
+    let exhausted: string | undefined
     for (const name of arrangeLives(lives)) {
+      const [beforeKill] = name.split(' killed-in-stage ')
+      if (beforeKill === exhausted) {
+        process.send?.({ life: name, faults: [], recipes: [], seconds: 0, isSurplus: true } satisfies Outcome)
+        continue
+      }
       const startSeconds = getCpuSeconds()
       const life = await playNamedLife(name)
       requireKill(name, life)
+      if (life.isSurplus) exhausted = beforeKill
       process.send?.({
         ...{ life: name, faults: [...life.faults.keys()], recipes: listRecipes(life) },
         seconds: Number((getCpuSeconds() - startSeconds).toFixed(3)),
+        ...(life.isSurplus && { isSurplus: true }),
         ...(tell && { story: formatStory(life.story, tell === 'screens') }),
       } satisfies Outcome)
     }
@@ -78,6 +87,6 @@ const listRecipes = ({ story }: Life): readonly string[] => [
 /** A change of the program may shorten an `apply`, so that its kill would strike a later command, or none. */
 function requireKill(name: string, { events, story }: Life): void {
   const first = story.find(({ screen }) => screen?.command.startsWith('runbook apply '))?.screen
-  if (events.some(event => event.startsWith('next-run killed')) && first?.code !== KILLED)
+  if (events.some(event => event.startsWith('next-run killed ')) && first?.code !== KILLED)
     throw new Error(`the apply of '${name}' has ended before its kill: correct "halfway" in groups.ts`)
 }

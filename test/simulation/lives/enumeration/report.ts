@@ -48,7 +48,9 @@ export function formatTable(chosen: readonly Case[], played: readonly Played[]):
     const results = played.filter(isIn)
     const wrong = results.filter(({ faults }) => faults.length > 0)
     const seconds = results.reduce((sum, result) => sum + result.seconds, 0)
-    return [name, chosen.filter(isIn).length, results.length, wrong.length, Math.round(seconds)]
+    const surplus = results.filter(({ isSurplus, faults }) => isSurplus && faults.length === 0).length
+    const [cases, done] = [chosen.filter(isIn).length - surplus, results.length - surplus]
+    return [name, cases, done, wrong.length, Math.round(seconds)]
   }
   return [
     ['group', 'cases', 'played', 'wrong', 'seconds'],

@@ -8,6 +8,8 @@ export interface Result {
   readonly faults: readonly string[]
   /** The recovery recipes that have run. */
   readonly recipes: readonly string[]
+  /** Set if its repair lacks the stage in which it was to be killed. It then counts as no case. */
+  readonly isSurplus?: true
   /** Processor time. */
   readonly seconds: number
   /** A digest of the code that has played the case. */
