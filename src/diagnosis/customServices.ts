@@ -136,6 +136,14 @@ function isMemberEmpty(service: CustomService, member: ServiceMember, facts: Fac
   return findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER
 }
 
+/** True if a member has a new disk, and all others are seen to be empty, as after a repair that had not yet filled them. */
+export function isLeftWithEmptyMembers(service: CustomService, facts: Facts): boolean {
+  return (
+    service.members.every(member => isMemberEmpty(service, member, facts)) &&
+    service.members.some(member => lookUpAnswer(healthQuery(service, member), facts) === null)
+  )
+}
+
 /** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
 export function findExpectedClusterId(service: CustomService, facts: Facts): string | undefined {
   const { is: verdict, notedId: idAtLastApply, observedId } = compareClusters(service, facts)
@@ -157,8 +165,9 @@ export function explainRunningMemberOfOtherCluster(service: CustomService, facts
 
 /** Lists the hosts of the members that are seen to lack their unit or their data. */
 function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): readonly HostName[] {
-  // A note shows that `identity` prints something where there is data.
-  const isIdExpected = compareClusters(service, facts).notedId !== undefined
+  // A note shows that `identity` prints something where there is data. The last note may have gone with its disk.
+  const isIdExpected =
+    compareClusters(service, facts).notedId !== undefined || isLeftWithEmptyMembers(service, facts)
   const emptyMembers = service.members.filter(member => {
     const isFolderEmpty = lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
     const isUnitMissing = lookUpAnswer(healthQuery(service, member), facts) === null

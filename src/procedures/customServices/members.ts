@@ -5,6 +5,7 @@ import {
   diagnoseCustomService,
   doFollowersServeClients,
   explainMissingServiceData,
+  isLeftWithEmptyMembers,
   listLeaders,
 } from '../../diagnosis/customServices.ts'
 import { compareClusters, findClusterIdOfMember } from '../../diagnosis/serviceIdentity.ts'
@@ -83,9 +84,9 @@ function listHostsThatMayFailDueToPlaybookEdit(topology: Topology, service: Cust
   const hosts = service.members.map(({ host }) => host)
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
   const isUnitMissingEverywhere = answers.every(health => health === null)
-  // Only a restore installs a service with a backup on all members, and it asks first.
-  const mayEditHaveRenamedUnit = isUnitMissingEverywhere && !listBackedUpServices(topology).includes(service)
-  if (mayEditHaveRenamedUnit) return hosts
+  // No repair founds an empty service. Only a restore installs one with a backup on all members, and it asks first.
+  if (isUnitMissingEverywhere || isLeftWithEmptyMembers(service, facts))
+    return listBackedUpServices(topology).includes(service) ? [] : hosts
   const runningHosts = hosts.filter((_, i) => answers[i]?.unit === 'running')
   const isQuorumRunning = runningHosts.length >= service.needed
   const mayEditHaveBrokenHealthCheck = isQuorumRunning && !answers.some(health => health?.healthy)

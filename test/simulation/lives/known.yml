@@ -1422,3 +1422,9 @@ a repair finishes the cleanup of a killed backup:
 a backup that a failed restore has read outlasts backup.keep for a day:
   - 'volumes: next-run fails 1 0; restore --volume store_uploads; follow-advice; backup create; backup create; days-pass 1; backup create'
   - restore 15; backup create 0; backup create 0; backup create 0
+no repair founds an empty service on members that it had half set up:
+  - 'database: replace-disk w1; replace-disk w2; next-run killed 10 0; repair; replace-disk w3'
+  - repair 137; abandon 0; apply 0 service.bootstrap; never converge 15; never converge service.bootstrap
+a service is restored if only its half set up members are left:
+  - 'database: set backup {"to":{"directory":"backups"},"keep":2}; set services.chrony.data {"dump":"dump","load":"load"}; apply; backup create; replace-disk w1; replace-disk w2; next-run killed 10 0; repair; replace-disk w3'
+  - repair 137; restore 0 service.load; never apply service.bootstrap
