@@ -195,6 +195,34 @@ function buildClosePortsOps(service: CustomService, facts: Facts, mode: 'strict'
   return service.members.map(member => createOpBuilder(service)('close', member, mode, ...new Set(addresses)))
 }
 
+/**
+ * Returns the id of a restore. That of a stopped one is kept if it has loaded the same backup in the same way: clients may have
+ * written since, so only its last step is left. A person who names the service gets a new restore in any case.
+ */
+function identifyRestore(service: CustomService, facts: Facts, { set, only }: RestoreSource) {
+  const readProgress = (member: ServiceMember) =>
+    lookUpAnswer(serviceDataQuery(service, member), facts)?.restore
+  // A member whose disk was replaced meanwhile gets the data from the others.
+  const earlier = service.members
+    .filter(member => readProgress(member) ?? lookUpAnswer(healthQuery(service, member), facts) !== null)
+    .map(readProgress)
+  const ofLoad = digest([set.set, service.members.map(({ commands }) => commands['data.load'] ?? '')]).slice(
+    0,
+    6,
+  )
+  const ids = earlier.map(restore => restore?.id ?? '')
+  const [first = ''] = ids
+  const loads = earlier.filter(restore => restore?.loaded).length
+  const isLoaded =
+    !only &&
+    ids.length >= service.needed &&
+    ids.every(id => id === first && id.startsWith(ofLoad)) &&
+    earlier.some(restore => !restore?.done) &&
+    loads >= (isLoadedWhileRunning(service) ? 1 : ids.length)
+  // The same backup set may be restored again, so the restores before this one are part of a new id.
+  return { id: isLoaded ? first : ofLoad + digest(ids).slice(0, 6), isLoaded }
+}
+
 function buildSteps(
   topology: Topology,
   service: CustomService,
@@ -210,11 +238,7 @@ function buildSteps(
   const closePorts = (mode: 'strict' | '') => (closesPorts ? buildClosePortsOps(service, facts, mode) : [])
   const leaders = isLive ? [] : listLeaders(service, facts)
   const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
-  // The same backup set may be restored again, so the restores before this one are part of its id.
-  const earlier = members.map(
-    member => lookUpAnswer(serviceDataQuery(service, member), facts)?.restore?.id ?? '',
-  )
-  const id = digest([source.set.set, earlier]).slice(0, 12)
+  const { id, isLoaded } = identifyRestore(service, facts, source)
   const file = `${restoreFolderOf(source)}/${part.file}`
   const awaitHealth = { await: members.map(member => buildHealthyCheck(service, member)), withinSeconds }
   const run = createOpBuilder(service)
@@ -251,6 +275,7 @@ function buildSteps(
       // Only a member that still runs shows its ports.
       run: [...(isLive ? closePorts('').slice(i, i + 1) : []), run('clear', member, id)],
       goal: [reaches('cleared', member)],
+      afterwards: [{ ...serviceDataQuery(service, member), is: { restore: { loaded: false, done: false } } }],
       ...(isStopped && { risk: 'interrupts' }),
     })
   })
@@ -294,6 +319,7 @@ function buildSteps(
     ],
     goal: members.map(member => reaches('done', member)),
   })
+  if (isLoaded) return { early: [], late: [start] }
   // Without `--service`, the service has lost its data, and must stop at once.
   if (isStopped && source.only) {
     const restores = load.map(step => splitOffDownload(step, part.name))

@@ -1428,3 +1428,9 @@ no repair founds an empty service on members that it had half set up:
 a service is restored if only its half set up members are left:
   - 'database: set backup {"to":{"directory":"backups"},"keep":2}; set services.chrony.data {"dump":"dump","load":"load"}; apply; backup create; replace-disk w1; replace-disk w2; next-run killed 10 0; repair; replace-disk w3'
   - repair 137; restore 0 service.load; never apply service.bootstrap
+a repair does not load a service again that a killed restore has started:
+  - 'database: set backup {"to":{"directory":"backups"},"keep":2}; set services.chrony.data {"copy":"/var/lib/chrony"}; apply; backup create; lose-all-hosts; next-run killed 67 0; repair; replace-disk w1'
+  - restore 137 service.start; restore 0 service.start; never restore 0 service.load
+the plan of a second restore of a service shows its load:
+  - 'database: set backup {"to":{"directory":"backups"},"keep":2}; set services.chrony.data {"dump":"dump","load":"load"}; apply; backup create; restore --service chrony; restore --service chrony'
+  - restore 0 service.load; restore 0 service.load
