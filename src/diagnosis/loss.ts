@@ -31,6 +31,7 @@ import type { RecipeName } from './recipeName.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { isBackupOf } from './backupOwner.ts'
 import { mayImagesBeOnLocalDisk } from './lostShare.ts'
+import { isMissingFromNodeList, listSwarmNodes } from './swarmNodes.ts'
 
 /** A component that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
@@ -62,7 +63,7 @@ export function findLosses({ topology, facts, lost }: RecoveryContext): readonly
   return [
     findLostSwarmToRestore(topology, facts, lost),
     findOutdatedSwarmToRestore(topology, facts),
-    findLostUcpToRestore(topology, facts),
+    findLostUcpToRestore(topology, facts, lost),
     findDtrLoss(topology, facts),
     findDtrPossiblyOlderThanBackup(topology, facts),
     findImageLoss(topology, facts),
@@ -150,16 +151,28 @@ function findOutdatedSwarmToRestore(topology: Topology, facts: Facts): Loss | un
 }
 
 /** Detects a half-finished restore: the swarm has been restored, but UCP has not. */
-function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefined {
+function findLostUcpToRestore(
+  topology: Topology,
+  facts: Facts,
+  excludedHosts: readonly HostName[],
+): Loss | undefined {
   const swarmIds = listSwarmIds(topology, facts)
-  const lacksUcp = (host: HostName): boolean =>
-    lookUpAnswer(ucpNodeQuery(host), facts) === NOT_INSTALLED || isEngineStoppedWithEmptyDisk(facts, host)
-  const hasSwarmWithoutUcp = topology.ucp?.managers.every(lacksUcp) && swarmIds.length > 0
+  const nodes = topology.ucp ? listSwarmNodes(topology.ucp, facts) : []
+  const lacksUcp = (host: HostName): boolean => {
+    const ucp = lookUpAnswer(ucpNodeQuery(host), facts)
+    // A silent host that has not joined the restored swarm has none of its UCP.
+    if (ucp === undefined && isMissingFromNodeList(nodes, host)) return true
+    return ucp === NOT_INSTALLED || isEngineStoppedWithEmptyDisk(facts, host)
+  }
+  const { managers = [] } = topology.ucp ?? {}
+  const asked = managers.filter(host => !excludedHosts.includes(host))
+  const hasSwarmWithoutUcp = asked.length > 0 && asked.every(lacksUcp) && swarmIds.length > 0
   if (!hasSwarmWithoutUcp) return undefined
   return {
     recipe: 'ucp-total-loss',
     code: 'RB1120',
     symptom: 'no manager has UCP',
+    mayRemainOn: managers.filter(host => excludedHosts.includes(host)),
     part: 'cluster',
     is: 'gone',
     kindsThatHideIt: UCP_SETUP_KINDS,

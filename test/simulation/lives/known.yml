@@ -1434,3 +1434,6 @@ a repair does not load a service again that a killed restore has started:
 the plan of a second restore of a service shows its load:
   - 'database: set backup {"to":{"directory":"backups"},"keep":2}; set services.chrony.data {"dump":"dump","load":"load"}; apply; backup create; restore --service chrony; restore --service chrony'
   - restore 0 service.load; restore 0 service.load
+no empty UCP is installed into a half restored swarm while a manager is silent:
+  - 'dtr-ha: replace-disk m1; replace-disk m2; replace-disk m3; next-run killed-in-stage 1 50; repair; power-off m2; follow-advice'
+  - restore 137 restore.ucp; status RB1120; restore 0 restore.ucp; never ucp.install; never dtr-login-loss
