@@ -11,6 +11,7 @@ import {
   isRecorded,
   doesSoleCopyMatchPlaybook,
   listHostsGivenUpBy,
+  listUsableCopies,
   sealRecord,
   getRecordPath,
   type RecordCopies,
@@ -30,7 +31,8 @@ import { writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
-import type { FormerMachine } from '../../diagnosis/machines.ts'
+import { type FormerMachine, isSameMachine } from '../../diagnosis/machines.ts'
+import type { Machine } from '../../plan/machine.ts'
 import { readMachines } from '../../diagnosis/addresses.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
@@ -89,16 +91,20 @@ export function planRecording(
     // The playbook confirms a surviving copy, so that rebuilt hosts get a record too.
     isWhole: isWhole || doesSoleCopyMatchPlaybook(copies, cluster.sections),
   }
-  const formerMachines = isWhole ? listDeadMachinesToRemove(topology, facts, record) : []
+  const formerMachines = isWhole ? listDeadMachinesToRemove(topology, facts, copies) : []
   return { copies, playbookVersion, givenUp, formerMachines }
 }
 
 /** Lists the machines outside the playbook that a recovery has dropped, or that the plan drops while they are down. They keep their old state, and may return. */
-function listDeadMachinesToRemove(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
-  const { givenUp = [], applied: { machines = [] } = {} } = record ?? {}
+function listDeadMachinesToRemove(topology: Topology, facts: Facts, copies: RecordCopies) {
+  const { givenUp = [], applied: { machines = [] } = {} } = findAgreedRecord(copies) ?? {}
   const nodes = findNodesToRemove(topology, facts).flatMap(({ name, alive }) => (alive ? [] : name))
   const names = [...givenUp, ...nodes, ...listDeadRegistryHostsToPrune(topology, facts)]
-  return machines.filter(({ name }) => names.includes(name) && !topology.hosts[name])
+  // A repair that was killed may have told only one host that it gives a machine up. The playbook confirms that copy.
+  const noted = listUsableCopies(copies).flatMap(({ former = [] }) => former)
+  const isDropped = (machine: Machine): boolean =>
+    names.includes(machine.name) || noted.some(old => isSameMachine(old, machine))
+  return machines.filter(machine => isDropped(machine) && !topology.hosts[machine.name])
 }
 
 /** Returns the sections that a run with skipped steps leads to. A section stays as applied unless a step of its product has work. */

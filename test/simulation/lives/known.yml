@@ -1437,3 +1437,6 @@ the plan of a second restore of a service shows its load:
 no empty UCP is installed into a half restored swarm while a manager is silent:
   - 'dtr-ha: replace-disk m1; replace-disk m2; replace-disk m3; next-run killed-in-stage 1 50; repair; power-off m2; follow-advice'
   - restore 137 restore.ucp; status RB1120; restore 0 restore.ucp; never ucp.install; never dtr-login-loss
+a machine is watched although a killed repair has told only one host that it is given up:
+  - 'swarm-ha: abandon m1 m6; next-run killed-in-stage 1 50; repair; power-on m1'
+  - replace 137; stopReturned 0
