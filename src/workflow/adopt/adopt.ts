@@ -1,17 +1,10 @@
-import { parse } from 'yaml'
-import { join } from 'node:path'
-import { readdirSync, readFileSync } from 'node:fs'
 import { fetchAndMaskSecrets } from '../../adapters/secrets/secrets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { isObject } from '../../plan/check.ts'
-import { mapValues } from '../../plan/collections.ts'
-import { toUtf8 } from '../../plan/encoding.ts'
-import type { ComposeFile } from '../../procedures/adopt/stacks.ts'
 import { findSwarmOutage } from '../../procedures/apply/swarm/nodeFindings.ts'
-import { getProperty, stringOrEmpty } from '../../os/text.ts'
+import { getProperty } from '../../os/text.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
-import type { FactRef, HostName, Json } from '../../plan/step.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Draft } from '../../playbook/draft.ts'
 import type { HostSpec, SshDefaults } from '../../playbook/generated/schema.gen.ts'
 import { getVendorImageRepository } from '../../playbook/images.ts'
@@ -40,6 +33,7 @@ import { openSessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectRuntime } from '../observe/connect.ts'
 import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
+import { listComposeFiles } from './composeFiles.ts'
 
 export interface AdoptOptions {
   readonly address: string
@@ -244,24 +238,4 @@ function createNotManagerError(address: string, facts: Facts): CommandError {
     `${address} is no manager of a swarm${typeof state === 'string' ? ` (its engine says: ${state === 'active' ? 'a worker' : state})` : ''}`,
     'name a manager: --from ssh://USER@MANAGER',
   )
-}
-
-const MAX_DEPTH = 3
-const SKIPPED_NAME = /^(\.|node_modules$)/
-
-/** Lists the Compose files in and below a folder. Whatever cannot be read is passed over. */
-function listComposeFiles(folder: string, path = '', depth = 0): readonly ComposeFile[] {
-  try {
-    if (/\.ya?ml$/.test(path)) {
-      const text = toUtf8(readFileSync(join(folder, path))).toString()
-      const services = getProperty(parse(text, { merge: true, logLevel: 'error' }) as Json, 'services')
-      if (!isObject(services)) return []
-      return [{ path, images: mapValues(services, service => stringOrEmpty(getProperty(service, 'image'))) }]
-    }
-    const names =
-      depth > MAX_DEPTH ? [] : readdirSync(join(folder, path)).filter(name => !SKIPPED_NAME.test(name))
-    return names.sort().flatMap(name => listComposeFiles(folder, join(path, name), depth + 1))
-  } catch {
-    return []
-  }
 }

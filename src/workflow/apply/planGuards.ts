@@ -1,6 +1,4 @@
 /** The guards between showing a plan and asking for its approval. Each throws before anything is changed. */
-import { dirname, join, relative, resolve } from 'node:path'
-import { existsSync } from 'node:fs'
 import {
   fetchAndMaskSecrets,
   listSecretReferences,
@@ -10,17 +8,14 @@ import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.t
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
-import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
-import { downgradeAcceptedFindings, isAccepted } from '../../compile/accept.ts'
-import { createFinding, type Finding } from '../../findings/finding.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { createFinding } from '../../findings/finding.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { ONLY_ON_CONTROLLER } from '../../findings/restore.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
 import {
   createFreezeExemption,
   listLocksInSnapshot,
@@ -35,6 +30,7 @@ import { choosePlanStream, type PlannedRun } from './planRequest.ts'
 import type { Observation } from '../observe/observation.ts'
 import { collectFindings } from '../../compile/compile.ts'
 import { factKey } from '../../plan/fact.ts'
+import { checkStoreOutlastsJob } from './storeInCheckout.ts'
 
 /** Throws if the plan is wrong in itself. A dry run ends with the same error. */
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
@@ -193,26 +189,4 @@ async function requireBackupThatPlanReliesOn({ request, hosts, io }: PlannedRun)
   const backupName = findBackupThatPlanReliesOn(playbook.topology, hosts.observation.findings)
   if (backupName !== undefined)
     await (await import('../backups/backups.ts')).requireBackupInStore(backupName, playbook, io)
-}
-
-/** The variables in which GitHub and Gitea, and GitLab, name a job's checkout. */
-const CHECKOUT_VARIABLES = ['GITHUB_WORKSPACE', 'CI_PROJECT_DIR']
-
-/** Refuses a backup that the end of a CI job would delete, while the hosts went on calling it verified. */
-export function checkStoreOutlastsJob({ topology, folder }: ValidPlaybook, { env }: Io): readonly Finding[] {
-  const { store, restic } = topology.backup ?? {}
-  const isInCi = !['', 'false', '0', undefined].includes(env['CI'])
-  if (!isInCi || !store || !('directory' in store) || restic || topology.isInSandbox) return []
-  if (isAccepted(topology, ONLY_ON_CONTROLLER)) return []
-  const path = resolve(folder, store.directory)
-  const checkouts = [...CHECKOUT_VARIABLES.map(name => env[name]), findCheckout(folder)]
-  if (!checkouts.some(checkout => checkout && !/^\.\.(\/|$)/.test(relative(checkout, path)))) return []
-  const message = `the backup would be lost with this CI job, since ${store.directory} is inside the checkout`
-  const help = 'name a bucket, a host or a folder outside the checkout under backup.to'
-  return [{ ...createFinding(ONLY_ON_CONTROLLER, ['backup', 'to'], message, help), severity: 'error' }]
-}
-
-function findCheckout(folder: string): string | undefined {
-  if (existsSync(join(folder, '.git'))) return folder
-  return dirname(folder) === folder ? undefined : findCheckout(dirname(folder))
 }

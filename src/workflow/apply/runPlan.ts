@@ -1,18 +1,9 @@
 import { resolve } from 'node:path'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits } from '../../adapters/terminal/exit.ts'
-import type { Io } from '../../adapters/terminal/io.ts'
-import { isAccepted } from '../../compile/accept.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
-import { listNodeHosts } from '../../diagnosis/volumes.ts'
 import { listRisks } from '../../findings/finding.ts'
 import { listApprovalBranches } from '../approvals/approvals.ts'
-import type { Plan } from '../../plan/step.ts'
-import { checkAnonymousVolumes } from '../../procedures/backup/anonymousVolumes.ts'
-import { anonymousQuery } from '../../products/volumes/facts.ts'
-import { readFactsFromHosts } from '../../run/observe.ts'
-import type { ValidPlaybook } from '../observe/load.ts'
-import type { HostsRead } from '../observe/readHosts.ts'
 import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { releaseRun } from '../runs/lock.ts'
 import {
@@ -34,10 +25,10 @@ import { planRecording } from '../runs/updateRecord.ts'
 import { isImageLossRecordedOnSomeHost, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
 import { createRemedyConsultant } from '../status/consult.ts'
 import { readVerdictAfterRun } from '../status/verdictAfterRun.ts'
+import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import type { PlannedRun } from './planRequest.ts'
 import { requireGuardsStillAgree } from './planGuards.ts'
-import { sanitizeOutput } from '../../views/clean.ts'
 
 /** Runs an approved plan, and rolls back after a failure if requested. Returns the exit code. */
 export async function runPlan(planned: PlannedRun): Promise<number> {
@@ -154,23 +145,4 @@ async function rollBackRunIfRequested(code: number, planned: PlannedRun, runId: 
   const effectiveCode = treatsInterruptAsFailure ? exits.failed : code
   const codeAfterRollback = await rollBackIfRequested(effectiveCode, args.onFailure, runId, rollbackArgs, io)
   return treatsInterruptAsFailure ? code : codeAfterRollback
-}
-
-/** Names the anonymous volumes that the deployed services have filled. No plan knows them before a task has run. */
-async function warnOfNewAnonymousVolumes(
-  { topology, without }: ValidPlaybook,
-  plan: Plan,
-  { observation, runtime, sessions }: HostsRead,
-  io: Io,
-): Promise<void> {
-  if (!plan.steps.some(({ kind }) => kind === 'stack.deploy')) return
-  const skipped = [...without, ...observation.unreachable.keys()]
-  const askedHosts = new Set(observation.refs.map(({ host }) => host))
-  const nodes = listNodeHosts(topology).filter(host => askedHosts.has(host) && !skipped.includes(host))
-  const queries = nodes.map(host => anonymousQuery(topology, host))
-  const { facts } = await readFactsFromHosts(queries, runtime, sessions)
-  const known = checkAnonymousVolumes(topology, observation.facts).map(({ message }) => message)
-  for (const { code, message, help = '' } of checkAnonymousVolumes(topology, facts))
-    if (!known.includes(message) && !isAccepted(topology, code))
-      io.err(`warning[${code}] ${sanitizeOutput(message)}\n  = help: ${help}\n`)
 }

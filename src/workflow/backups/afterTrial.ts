@@ -1,27 +1,19 @@
-import { readBackupSummary, readTrials } from '../../adapters/stores/backupSets.ts'
+import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { COPY_DIFFERS, TRIAL_FAILED } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
-import {
-  describeFailedTrial,
-  isCopyIncomplete,
-  type Trial,
-  formatRestoreTrialsFile,
-  type Trials,
-  TRIALS_FILE,
-} from '../../products/backupSets/trials.ts'
+import { describeFailedTrial, isCopyIncomplete, type Trial } from '../../products/backupSets/trials.ts'
 import { listServicesWithRestoreTrial, nameServiceData } from '../../products/customServices/data.ts'
 import { parseVerdict } from '../../products/volumes/trialScripts.ts'
 import type { Event } from '../../run/event.ts'
-import { StoreError, streamText } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
 import { disconnectAfter } from '../observe/hostSessions.ts'
-import { openBackups, failOnStoreError, type OpenBackups } from './backups.ts'
-import { recordRestoreTrialsOnHosts } from './hostRecords.ts'
+import { openBackups, failOnStoreError } from './backups.ts'
+import { rememberTrials } from './rememberTrials.ts'
 import { saveSetsInRepository } from './savedSets.ts'
 
 const MAX_CAUSE_LENGTH = 600
@@ -139,23 +131,4 @@ export function describePartsWithoutRestoreTrial(
       return `${name}; ${addTrial}\`runbook new drill --scenario service-loss\` writes its drill`
     })
   return [...ofData, ...ofCluster].map(text => `not test-restored: ${sanitizeOutput(text)}\n`).join('')
-}
-
-/** Remembers trials of a backup set's parts: in the store for `restore` and `keep`, and on the hosts for `status`. */
-export async function rememberTrials(
-  { store, playbook }: Pick<OpenBackups, 'store' | 'playbook'>,
-  backupName: string,
-  trials: Trials,
-  io: Io,
-): Promise<void> {
-  try {
-    const all = { ...(await readTrials(store, backupName)), ...trials }
-    await store.put(`${backupName}/${TRIALS_FILE}`, streamText(formatRestoreTrialsFile(all)))
-  } catch (error) {
-    if (!(error instanceof StoreError)) throw error
-    io.err(
-      `warning: the store could not record this test restore of backup ${backupName}: ${sanitizeOutput(error.message)}\n`,
-    )
-  }
-  await recordRestoreTrialsOnHosts(playbook, backupName, trials, io)
 }

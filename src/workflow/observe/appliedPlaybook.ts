@@ -3,12 +3,9 @@
  * backups are planned toward it. `apply` and `plan` go by the playbook as it is written.
  */
 import type { Io } from '../../adapters/terminal/io.ts'
-import { isAccepted } from '../../compile/accept.ts'
 import type { Edit } from '../../compile/repair.ts'
 import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
-import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 import { listInstallationQueries, listViolatedKeys } from '../../diagnosis/contradictions.ts'
-import { isEngineStoppedWithEmptyDisk } from '../../diagnosis/hosts.ts'
 import {
   type ClusterRecord,
   findAgreedRecord,
@@ -26,8 +23,7 @@ import {
 import { findManagersAwaitingNewCa } from '../../diagnosis/ucpNodes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -36,10 +32,7 @@ import { findSettingsOfStorageThatDtrUses } from '../../procedures/apply/dtr/sto
 import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
 import { listStacksNeedingNewRelease } from '../../procedures/apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../../procedures/apply/ucp/promote.ts'
-import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
-import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { buildCertificateServedCheck } from '../../products/ucp/customCertificate.ts'
-import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { chooseUncontradictedBaseline, createWitness, withRunningValues } from './baselineCandidates.ts'
@@ -50,9 +43,9 @@ import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 import type { HostsRead } from './readHosts.ts'
 import { listSucceededMachines, withRemovalOf, withSuccessors } from '../../diagnosis/successors.ts'
+import { readVersionsOfLostProducts } from './versionsOfBackup.ts'
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import { swarmQuery, swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
-import { listBackups } from './restorable.ts'
 
 export interface Planned {
   readonly playbook: ValidPlaybook
@@ -286,26 +279,4 @@ function warnThatRepairAppliesPlaybookEdits(editedKeys: readonly string[]): read
   const message = `a repaired host gets ${editedKeys.join(', ')} from the playbook, with an edit that the other hosts lack`
   const adviceToRevertEdit = 'to repair without that edit, take it back first'
   return [createFinding('RB1284', [], message, adviceToRevertEdit)]
-}
-
-/** Reads the versions of the products that only a backup set has left. The hosts' record of them was lost too. */
-async function readVersionsOfLostProducts(
-  playbook: ValidPlaybook,
-  facts: Facts,
-  connection: Connection,
-  io: Io,
-) {
-  const { topology } = playbook
-  const { ucp, dtr, backup } = topology
-  const isGone = (query: FactRef): boolean =>
-    lookUpAnswer(query, facts) === null || isEngineStoppedWithEmptyDisk(facts, query.host)
-  const isUcpGone = ucp?.managers.map(ucpNodeQuery).every(isGone)
-  const isDtrGone = dtr?.replicas.map(dtrReplicaQuery).every(isGone)
-  const startsAnew = isAccepted(topology, 'RB1120')
-  if (!backup || startsAnew || !(isUcpGone || isDtrGone)) return {}
-  const backupSets = await listBackups(playbook, connection, io)
-  const source = 'unreadable' in backupSets ? undefined : chooseRestore(topology, backupSets)?.source
-  if (!source || wasClusterResetSinceBackup(topology, facts, source.name)) return {}
-  const { versions } = source.set
-  return { ...(isUcpGone && { ucp: versions.ucp }), ...(isDtrGone && { dtr: versions.dtr }) }
 }

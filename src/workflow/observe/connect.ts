@@ -1,4 +1,4 @@
-import { createReadStream, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { connectNotingChanges } from '../../adapters/terminal/changeLog.ts'
 import { maskSecretsAndListUnreadable } from '../../adapters/secrets/secrets.ts'
@@ -25,10 +25,10 @@ import { isTransientError } from '../../products/errorHints.ts'
 import { withCurrentResticScript } from '../../products/restic/commands.ts'
 import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
 import { createRedact } from '../../run/redact.ts'
-import type { Runtime, FileRange } from '../../run/runtime.ts'
+import type { Runtime } from '../../run/runtime.ts'
+import { streamFileRange } from './fileParts.ts'
 import { buildSshOptions } from './sshOptions.ts'
 import { withTracedCalls } from './traceCalls.ts'
-import { type Bytes, StoreError } from '../../run/store.ts'
 
 export interface RuntimeOptions {
   readonly hosts: Plan['hosts']
@@ -144,28 +144,4 @@ async function promptOperator(
     if (choices.includes(typedAnswer)) return { by: userName, answer: typedAnswer }
     io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
   }
-}
-
-/** Chunk size for reading a file to upload. Each upload reads its own chunks: sharing them costs more garbage collection. */
-const PIECE_BYTES = 128 * 1024
-
-export async function* streamFileRange(range: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {
-  const { file, from, length } = range
-  if (length === 0) return
-  let sent = 0
-  const parts = createReadStream(file, { start: from, end: from + length - 1, highWaterMark: PIECE_BYTES })
-  try {
-    for await (const bytes of parts as AsyncIterable<Buffer>) {
-      sent += bytes.length
-      yield bytes
-    }
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new StoreError(`${file} cannot be read: ${reason}`, 'restore the file, then resume the run')
-  }
-  if (sent < length)
-    throw new StoreError(
-      `${file} has changed since the plan was made`,
-      'restore the original file, or make a new plan',
-    )
 }

@@ -3,11 +3,11 @@ import { listMachines } from '../../diagnosis/machines.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
-import { checkHolds, isObject } from '../../plan/check.ts'
+import { checkHolds } from '../../plan/check.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
-import type { Check, Plan, HostName, Json } from '../../plan/step.ts'
+import type { Check, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { withErrorsForWhatIsNew } from '../../procedures/apply/refuseIfNew.ts'
 import { postponeBackupDemandToApply } from '../../procedures/backup/backupRequired.ts'
@@ -19,8 +19,8 @@ import { addPlaybookFindings } from '../observe/playbookFindings.ts'
 import { type Observation, observeHosts, compilePlanOffline } from '../observe/observation.ts'
 import { addSafetyFindings } from '../observe/quorumGuard.ts'
 import { readCurrentFiles } from './currentFiles.ts'
+import { mapMovedSecrets, summarizeEdit } from './editSummary.ts'
 import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehearsal.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 
 /**
  * Applies an earlier playbook to simulated hosts, then plans the current playbook against those hosts.
@@ -92,87 +92,4 @@ function listChecksOfNewIrreversibleSteps(plan: Plan, earlier: Plan): readonly C
     steps.flatMap(step => (isPlaybookAction(step) && step.risk === 'irreversible' ? step.goal : []))
   const earlierGoals = new Set(listGoals(earlier).map(check => canonicalJson(check)))
   return listGoals(plan).filter(check => !earlierGoals.has(canonicalJson(check)))
-}
-
-const MEMBER_NOUNS = {
-  manager: 'manager',
-  dtr: 'replica',
-  registry: 'registry host',
-  loadBalancer: 'balancer',
-  worker: 'worker',
-}
-const MEMBER_LIST = /^\w+\.(?:managers|workers|replicas|hosts)$/
-/** Any other value is only named, since it may be long or hold a password. */
-const SHOWN_KEY = /^(?!vars\.|.*\.vars\.).*\.(?:version|address|port|kind|site)$/
-const MOST_PARTS = 5
-
-interface Difference {
-  readonly key: string
-  readonly was: Json | undefined
-  readonly is: Json | undefined
-}
-
-function listDifferences(was: Json | undefined, is: Json | undefined, key = ''): readonly Difference[] {
-  if (isObject(was) && isObject(is))
-    return Object.keys({ ...was, ...is }).flatMap(name =>
-      listDifferences(was[name], is[name], key ? `${key}.${name}` : name),
-    )
-  return canonicalJson(was ?? null) === canonicalJson(is ?? null) ? [] : [{ key, was, is }]
-}
-
-const compare = (was: unknown, is: unknown) => listDifferences(was as Json, is as Json)
-
-/** Maps each secret's new reference to the one that the earlier playbook had in its place. */
-function mapMovedSecrets(earlier: ValidPlaybook, playbook: ValidPlaybook): ReadonlyMap<string, string> {
-  const moved = new Map<string, string>()
-  const earlierText = JSON.stringify(earlier.topology)
-  for (const { key, was, is } of compare(earlier.topology, playbook.topology))
-    if (
-      key.endsWith('.secret') &&
-      typeof was === 'string' &&
-      typeof is === 'string' &&
-      !earlierText.includes(JSON.stringify({ secret: is }))
-    )
-      moved.set(is, was)
-  return moved
-}
-
-function listMembers({ topology: { roles } }: ValidPlaybook, role: string): readonly HostName[] {
-  return (roles[role] ?? []).filter(host => role !== 'worker' || !roles['dtr']?.includes(host))
-}
-
-/** Says in a sentence how two playbooks differ, and then what a plan without hosts has to assume of that. */
-function summarizeEdit(earlier: ValidPlaybook, playbook: ValidPlaybook): string | undefined {
-  const namedHosts: HostName[] = []
-  const ofMembers = Object.entries(MEMBER_NOUNS).flatMap(([role, noun]) => {
-    const [was, is] = [listMembers(earlier, role), listMembers(playbook, role)]
-    const [gone, added] = [was.filter(host => !is.includes(host)), is.filter(host => !was.includes(host))]
-    const name = (hosts: readonly HostName[]) =>
-      `${noun}${hosts.length > 1 ? 's' : ''} ${joinFirstNames(hosts, MOST_PARTS)}`
-    namedHosts.push(...gone, ...added)
-    if (gone.length === 0) return added.length > 0 ? `adds ${name(added)}` : []
-    return added.length > 0
-      ? `replaces ${name(gone)} by ${joinFirstNames(added, MOST_PARTS)}`
-      : `no longer lists ${name(gone)}`
-  })
-  const differences = compare(earlier.cluster?.written, playbook.cluster?.written)
-  const ofKeys = differences.flatMap(({ key, was, is }) => {
-    if (namedHosts.some(host => key === `hosts.${host}` || MEMBER_LIST.test(key))) return []
-    if (was === undefined || is === undefined) return `${was === undefined ? 'adds' : 'deletes'} ${key}`
-    const isShown = SHOWN_KEY.test(key) && typeof was !== 'object' && typeof is !== 'object'
-    return isShown ? `changes ${key} from ${was} to ${is}` : `changes ${key}`
-  })
-  if (ofMembers.length + ofKeys.length === 0) return undefined
-  const hasNewAddress = differences.some(({ key }) => /^hosts\..*\.address$/.test(key))
-  return [
-    `This edit ${joinFirstNames([...ofMembers, ...ofKeys], MOST_PARTS)}.`,
-    ...[...mapMovedSecrets(earlier, playbook)].map(
-      ([is, was]) => `The plan assumes that ${is} has the value of ${was}.`,
-    ),
-    ...(hasNewAddress
-      ? [
-          'The plan assumes that a new IP address is an empty machine, and that the old one is off; while that runs, apply may refuse.',
-        ]
-      : []),
-  ].join(' ')
 }

@@ -5,31 +5,26 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { type RunEvidence, judgeRun } from '../../diagnosis/run.ts'
-import { Unreachable } from '../../hosts/session.ts'
 import { digest } from '../../plan/canonical.ts'
-import { checkHolds } from '../../plan/check.ts'
-import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
-import { isUndo, getUndoId } from '../../plan/reversible.ts'
-import type { Plan, Step, HostName } from '../../plan/step.ts'
+import type { Plan, Step } from '../../plan/step.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import { withCurrentStackUndos } from '../../products/stacks/undoOps.ts'
-import type { Event } from '../../run/event.ts'
 import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import type { Sessions } from '../../run/runtime.ts'
 import { planRollback } from '../../run/undo.ts'
-import { undoableFact } from '../../steps/kinds/undoRecord.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { requireReachable } from '../observe/readHosts.ts'
 import { describeCleanup } from './describeCleanup.ts'
 import { type DisplayFlags, renderPlanBeforeRun } from './display.ts'
 import { confirmFetchedWork } from './fetchedWork.ts'
 import { releaseRun } from './lock.ts'
-import { mayHaveStepsStillRunning, replayJournal, listUnfinishedSteps } from './openCommands.ts'
+import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { connectToContinueRun } from './reconnect.ts'
+import { loadRunToUndo, withoutStepsDoneBy } from './rollbackAttempts.ts'
 import { requireNoWaitForRebuiltHost, guardRollback } from './rollbackGuard.ts'
+import { limitToUndoRecords } from './rollbackRecords.ts'
 import {
   type StartedRun,
   type StoredRun,
@@ -38,14 +33,12 @@ import {
   readRunJournal,
   formatRunArgument,
   suggestCommandAfterRollback,
-  findReplacingRun,
-  listReplacedRunIds,
-  listRunIds,
 } from './runFolder.ts'
 import { runLocked, listHostsToLock } from './runLocked.ts'
 import { createRunRefusal } from './runRefusal.ts'
 import { readFolderEvidence, readCopyEvidence } from './runEvidence.ts'
 import { requireNoRunningCommands } from './runningCommands.ts'
+import { leaveOutSilentHosts } from './silentHosts.ts'
 
 /**
  * Applies `--on-failure rollback` after a failed run, and returns the final exit code.
@@ -237,120 +230,4 @@ async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackAr
   print(renderPlanBeforeRun(report, { ...args, yes: false }, io))
   if (!args.yes)
     await requireTypedPlanConfirmation(plan.name, `\nType ${plan.name} to undo this: `, report, io)
-}
-
-interface RunToUndo {
-  readonly storedRun: StoredRun
-  /** Earlier rollbacks of the run that did not finish, oldest first. */
-  readonly attempts: readonly StoredRun[]
-}
-
-/** Loads the run that `rollback` means. An unfinished rollback stands for the run that it undoes, so the same line can be repeated. */
-function loadRunToUndo(runsDir: string, id: string | undefined): RunToUndo {
-  const requestedRun = loadRun(runsDir, id)
-  return findUnfinishedRollback(runsDir, requestedRun) ?? { storedRun: requestedRun, attempts: [] }
-}
-
-function findUnfinishedRollback(runsDir: string, run: StoredRun): RunToUndo | undefined {
-  const rollback = findLastRollback(runsDir, run)
-  if (!rollback || listUnfinishedSteps(rollback).length === 0) return undefined
-  const [undoneRunId = '', ...earlierAttemptIds] = listReplacedRunIds(rollback.origin)
-  // Only `resume` can settle a step in doubt.
-  if (mayHaveStepsStillRunning(rollback) || !listRunIds(runsDir).includes(undoneRunId)) return undefined
-  const earlierAttempts = earlierAttemptIds.map(id => loadRun(runsDir, id))
-  return { storedRun: loadRun(runsDir, undoneRunId), attempts: [...earlierAttempts, rollback] }
-}
-
-/** Follows the rollbacks that have replaced a run, which may itself be one. */
-function findLastRollback(runsDir: string, run: StoredRun): StoredRun | undefined {
-  const successorId = findReplacingRun(run.at)
-  const successor = successorId === undefined ? undefined : loadRun(runsDir, successorId)
-  if (successor?.plan.steps.some(isUndo)) return findLastRollback(runsDir, successor)
-  return run.plan.steps.some(isUndo) ? run : undefined
-}
-
-export function withoutStepsDoneBy(attempts: readonly StoredRun[], rollback: Plan): Plan {
-  const stepRuns = attempts.flatMap(attempt => [...replayJournal(attempt).steps])
-  const doneIds = new Set(stepRuns.filter(([, { state }]) => state === 'done').map(([id]) => id))
-  return { ...rollback, steps: filterStepsKeepingDependencies(rollback.steps, ({ id }) => !doneIds.has(id)) }
-}
-
-interface RecordedRollback {
-  /** The undo steps whose records are on their hosts. */
-  readonly plan: Plan
-  /** The step whose record is gone. It stays in place, with the steps before it. */
-  readonly lost?: Step
-  /** The steps that ended before they were seen to write a record, and have none. */
-  readonly unrecorded: readonly Step[]
-}
-
-/**
- * Cuts a rollback down to the steps whose undo records are on their hosts. An undo's goal is that its record is gone from the
- * host. So before a rollback begins, a missing record means that the step cannot be undone, and never that it is undone.
- * @param events the journal of the run that is rolled back
- */
-function limitToUndoRecords(
-  rollback: Plan,
-  original: Plan,
-  events: readonly Event[],
-  facts: Facts,
-): RecordedRollback {
-  const undosWithoutRecord = rollback.steps.flatMap((undo, index) => {
-    const check = undo.goal.find(goal => goal.fact === undoableFact.name && checkHolds(goal, facts))
-    const step = check && original.steps.find(candidate => getUndoId(candidate) === undo.id)
-    if (!step) return []
-    const { note: recordPath } = check.args as { readonly note: string }
-    return { undo, index, step, wasWritten: wasRecordWritten(step, recordPath, events) }
-  })
-  const firstLost = undosWithoutRecord.find(({ wasWritten }) => wasWritten)
-  const unrecorded = undosWithoutRecord.filter(({ index }) => index < (firstLost?.index ?? Infinity))
-  const steps = filterStepsKeepingDependencies(
-    rollback.steps.slice(0, firstLost?.index),
-    step => !unrecorded.some(({ undo }) => undo === step),
-  )
-  return {
-    plan: { ...rollback, steps },
-    ...(firstLost && { lost: firstLost.step }),
-    unrecorded: unrecorded.map(({ step }) => step),
-  }
-}
-
-/** True if a command that names the record has succeeded, or if the step has done its work and no such command was seen to fail. */
-function wasRecordWritten({ id, run }: Step, recordPath: string, events: readonly Event[]): boolean {
-  const endedOps = events.filter(event => event.kind === 'op-ended').filter(({ step }) => step === id)
-  const mentionsRecord = (opIndex: number): boolean => JSON.stringify(run[opIndex]).includes(recordPath)
-  const exitCodes = endedOps.filter(({ op }) => mentionsRecord(op)).map(({ code }) => code)
-  const isDone = events.some(event => event.kind === 'step-done' && event.step === id)
-  return exitCodes.includes(0) || (isDone && exitCodes.length === 0)
-}
-
-/**
- * Lets a rollback go on without the hosts that do not answer. They cannot be locked, so the returned sessions keep refusing
- * them, and their steps fail. No host is left out while a command of the run may still be at work, or if no step would remain.
- */
-export async function leaveOutSilentHosts(
-  run: StoredRun,
-  rollback: Plan,
-  sessions: Sessions,
-  io: Io,
-): Promise<{ readonly silent: readonly HostName[]; readonly sessions: Sessions }> {
-  const errorsByHost = new Map<HostName, Unreachable>()
-  const hosts = mayHaveStepsStillRunning(run) ? [] : listHostsToLock(run.plan)
-  await Promise.all(
-    hosts.map(host =>
-      sessions.to(host).catch((error: unknown) => {
-        if (!(error instanceof Unreachable)) throw error
-        errorsByHost.set(host, error)
-      }),
-    ),
-  )
-  if (errorsByHost.size === 0 || rollback.steps.every(({ host }) => errorsByHost.has(host)))
-    return { silent: [], sessions }
-  const silent = hosts.filter(host => errorsByHost.has(host))
-  io.err(`no answer from ${silent.join(', ')}: the rollback continues on the other hosts\n`)
-  const openSession: Sessions['to'] = host => {
-    const error = errorsByHost.get(host)
-    return error ? Promise.reject(error) : sessions.to(host)
-  }
-  return { silent, sessions: { ...sessions, to: openSession } }
 }

@@ -18,7 +18,7 @@ import {
   withStacksPruned,
 } from '../../diagnosis/record.ts'
 import { Unreachable } from '../../hosts/session.ts'
-import { factKey, type Facts, type Fact } from '../../plan/fact.ts'
+import { factKey, type Facts } from '../../plan/fact.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import { isUndo } from '../../plan/reversible.ts'
@@ -45,6 +45,7 @@ import {
 } from './runFolder.ts'
 import { runPlanWithJournal } from './runJournaled.ts'
 import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
+import { canReuseFactsWithoutRereading } from './stableFacts.ts'
 import { createRecordUpdater, type Recording, type UpdateRecord } from './updateRecord.ts'
 import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
 import { askTwice } from '../observe/askTwice.ts'
@@ -348,27 +349,4 @@ function findRunLeftUnreplaced({ at: runFolder, continues: idsToReplace }: Locke
   if (hasThisRunStarted) return undefined
   const runToReplace = loadReplacedRun(dirname(runFolder.folder), idsToReplace)
   return runToReplace && mayHaveStepsStillRunning(runToReplace) ? runToReplace : undefined
-}
-
-/**
- * True if the facts read from the hosts cannot change by themselves, so that they need not be read again. Facts about a
- * single host count as stable. Facts about a cluster count as stable only if they are empty, which means that no cluster
- * exists.
- */
-export function canReuseFactsWithoutRereading(
-  refs: readonly FactRef[],
-  facts: Facts,
-  definitions: ReadonlyMap<string, Fact>,
-): boolean {
-  const clusterQueries = refs.filter(ref => definitions.get(ref.fact)?.scope !== 'host')
-  const isThereNoClusterYet = clusterQueries.every(query => isEmptyValue(facts.get(factKey(query))))
-  return isThereNoClusterYet
-}
-
-/** Fact values that mean "absent", such as the swarm state of a host that is in no swarm. */
-const EMPTY_VALUES: readonly unknown[] = [null, false, 0, '', 'inactive', 'none']
-
-function isEmptyValue(value: Json | undefined): boolean {
-  if (typeof value === 'object' && value !== null) return Object.values(value).every(isEmptyValue)
-  return EMPTY_VALUES.includes(value)
 }

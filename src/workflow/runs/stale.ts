@@ -4,14 +4,12 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { comparePlans, arePlansEqual } from '../../plan/difference.ts'
-import type { Facts } from '../../plan/fact.ts'
-import { diffFacts, type FactChange, formatFactChange } from '../../plan/factChanges.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { renderPlanDiffText } from '../../views/difference.ts'
 import { plainStyle, type Style } from '../../views/layout.ts'
 import { loadSavedPlan, readFileTextIfSavedPlan } from '../plans/planFile.ts'
-import { limitLines } from '../../views/lists.ts'
+import { formatChangedFacts } from './changedFacts.ts'
 
 export interface ApplyInput {
   readonly playbook: string
@@ -86,21 +84,4 @@ export function describePlanChanges(saved: SavedPlan, current: SavedPlan, style:
   if (oldBuild !== newBuild)
     lines.push(`the plan was made by runbook ${oldBuild}, but this is runbook ${newBuild}`)
   return [...lines, ''].join('\n')
-}
-
-/** Lists changed facts by host. If some must be left out, the facts take turns, so that many effects do not hide their cause. */
-function formatChangedFacts(before: Facts, after: Facts): readonly string[] {
-  const changes = diffFacts(before, after)
-  const formatLine = (change: FactChange): string => `  ${formatFactChange(change)}`
-  const allLines = changes.map(formatLine)
-  const fitsWithoutTruncation = limitLines(allLines) === allLines
-  return fitsWithoutTruncation ? allLines : limitLines(interleaveByFactName(changes).map(formatLine))
-}
-
-function interleaveByFactName(changes: readonly FactChange[]): readonly FactChange[] {
-  const groups = Map.groupBy(changes, ({ question }) => question.split(' ')[0] ?? '')
-  const ranks = new Map(
-    [...groups.values()].flatMap(group => group.map((change, rank) => [change, rank] as const)),
-  )
-  return changes.toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
 }

@@ -1,11 +1,9 @@
 // The server of a sandbox: it holds the simulation, puts each machine behind SSH on loopback, and keeps the time.
 // All of its state is on disk, so it may end at any moment; the next command starts another.
-import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { rmSync, statSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
-import { makeUpSecret } from '../../adapters/secrets/madeUp.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { describeVersion } from '../../adapters/terminal/package.ts'
 import { withShortControlSocketPath } from '../../adapters/terminal/sandbox.ts'
@@ -16,16 +14,10 @@ import { getOrCompute } from '../../plan/cached.ts'
 import type { Host, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { simulators as productSimulators } from '../../procedures/catalog/simulators.ts'
-import { normalizeHostName } from '../../products/dtr/settings.ts'
-import { simulateDtrCanary } from '../../simulated/faults/dtrCanary.ts'
-import { simulateRegistryCanary } from '../../simulated/faults/registryCanary.ts'
-import { getSimulatedBalancer } from '../../simulated/state/balancer.ts'
-import { getSimulatedDtr } from '../../simulated/state/dtr.ts'
-import { openVolumeThroughItsService } from '../../simulated/volumeUses.ts'
 import { loadStepTools } from '../../steps/language/interpreters.ts'
 import { connectSimulator } from '../../simulator/connect.ts'
 import { serveSimulator, type SimulatorServers } from '../../simulator/server.ts'
-import type { Simulator, Simulation } from '../../simulator/simulation.ts'
+import type { Simulator } from '../../simulator/simulation.ts'
 import { simulateCustomCommands } from '../plans/customCommands.ts'
 import { createSkippingClock, type SkippingClock } from './clock.ts'
 import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './control.ts'
@@ -37,6 +29,8 @@ import {
   type BreakablePart,
   endSimulatedOutages,
 } from './machines.ts'
+import { addRows, listRows } from './dataClient.ts'
+import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
 import { viewFromHost } from '../../simulator/islands.ts'
 
@@ -230,63 +224,4 @@ function createHandlers(
   }
   const close = () => Promise.all([...servers.values()].map(async server => (await server).close()))
   return { calls, close }
-}
-
-/** @throws CommandError if no task serves with the volume */
-function openSimulatedDatabase(simulation: Simulation, volume: string) {
-  const files = openVolumeThroughItsService(simulation, volume)
-  if (!files)
-    throw new CommandError('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
-  return files
-}
-
-/** Writes rows to a volume through its service. They are encoded, since a simulated archive holds ASCII only. */
-export function addRows(simulation: Simulation, volume: string, rows: readonly string[]): void {
-  const files = openSimulatedDatabase(simulation, volume)
-  for (const row of rows) files[`row-${Object.keys(files).length}`] = encodeURIComponent(row)
-}
-
-export function listRows(simulation: Simulation, volume: string): readonly string[] {
-  const databaseFiles = Object.entries(openSimulatedDatabase(simulation, volume))
-  const oneFilePerRow = databaseFiles.filter(([fileName]) => fileName.startsWith('row-'))
-  return oneFilePerRow.map(([, encodedRow]) => decodeURIComponent(encodedRow))
-}
-
-const NOT_FOUND_CODE = 3
-
-/**
- * Pushes or pulls an image through the balancers, as the clients of a drill do. Returns its digest.
- * @throws CommandError with the registry's answer
- */
-export function requestImage(
-  folder: string,
-  { simulation, login, isBalanced }: SandboxHosts,
-  verb: 'push' | 'pull',
-  image: string,
-): string {
-  const [, repository, tag = 'latest'] =
-    /^([a-z\d][a-z\d._-]*\/[a-z\d._/-]+)(?::([\w.-]+))?$/.exec(image) ?? []
-  if (repository === undefined)
-    throw new CommandError('usage', `'${image}' is not the name of an image`, 'write it like team/app:1.0')
-  const fail = (reason: string) =>
-    new CommandError('failed', `the ${verb} of ${repository}:${tag} failed: ${reason}`)
-  // Without any balancer, the simulated clients would go straight to the registry.
-  if (isBalanced && !Object.keys(simulation.hosts).some(host => getSimulatedBalancer(simulation, host)))
-    throw fail('no balancer is set up')
-  const dtr = getSimulatedDtr(simulation)
-  const digest = `sha256:${createHash('sha256').update(`${repository}:${tag}`).digest('hex')}`
-  const user = `${login?.username ?? ''}:${makeUpSecret(folder, login?.secret ?? '')}`
-  const request = (action: string) => {
-    const answer = (dtr ? simulateDtrCanary : simulateRegistryCanary)(
-      simulation,
-      Object.keys(simulation.hosts).find(host => simulation.hosts[host]?.up) ?? '',
-      [action, dtr ? normalizeHostName(dtr.externalHost) : 'the registry', repository, tag, digest],
-      `user = ${JSON.stringify(user)}`,
-    )
-    return 'finish' in answer ? answer.finish(simulation) : answer
-  }
-  if (verb === 'push') request('prepare')
-  const { code, stderr } = request(verb === 'push' ? 'push' : 'find')
-  if (code === 0) return digest
-  throw fail(code === NOT_FOUND_CODE ? 'the registry does not have it' : stderr.trim() || 'no host is on')
 }

@@ -15,8 +15,6 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { HostName } from '../../plan/step.ts'
-import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
-import { listUndecidedVariables } from '../../procedures/apply/stacks/preservedValues.ts'
 import {
   adviseConstraintForWorkingNode,
   listVolumesOnHosts,
@@ -27,6 +25,7 @@ import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
 import { forecastRepair, NOT_WORTH_ADVISING, type RepairForecast } from './forecastRepair.ts'
 import type { StatusContext } from './observeCluster.ts'
+import { areReleasedValuesUnknown, hasUndecidedValues } from './releasedValues.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
 import { listDrift } from './drift.ts'
 import { keepWorkingMembers } from '../../diagnosis/machineRemedies.ts'
@@ -315,18 +314,4 @@ function listCommandsOfRepair(
     default:
       return [{ verb, file }]
   }
-}
-
-/** True if `apply` would refuse to choose between a released value and the playbook's. `status` plans with the released one. */
-function hasUndecidedValues({ playbook, observation }: StatusContext): boolean {
-  return observeStacks(playbook.topology, observation.facts).some(
-    ({ written, releases }) => listUndecidedVariables(written, releases).length > 0,
-  )
-}
-
-/** True if a stack has variables, and no manager tells which values were released. */
-function areReleasedValuesUnknown({ playbook, observation }: StatusContext): boolean {
-  return observeStacks(playbook.topology, observation.facts).some(
-    ({ written, releases }) => !releases && Object.keys(written.variables).length > 0,
-  )
 }

@@ -1,9 +1,4 @@
-import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { isAccepted } from '../../compile/accept.ts'
-import { listSwarmIds, rateNewestBackup } from '../../diagnosis/backupFreshness.ts'
-import { isBackupOf } from '../../diagnosis/backupOwner.ts'
-import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import {
@@ -13,16 +8,11 @@ import {
   listRecordQueries,
 } from '../../diagnosis/record.ts'
 import { listEditsThatBlockNewRegistryHosts } from '../../diagnosis/runningValues.ts'
-import { locateVolumes } from '../../diagnosis/volumes.ts'
-import { DATA_LOST } from '../../findings/volumes.ts'
-import type { Facts } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 import { listWantedProducts, products } from '../../procedures/catalog/products.ts'
 import { cutOffFact } from '../../products/copy/facts.ts'
-import { nameVolumeData } from '../../products/volumes/declared.ts'
 import type { AnswerMemory } from '../../run/answerMemory.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
@@ -30,7 +20,7 @@ import { chooseBaseline } from '../observe/appliedPlaybook.ts'
 import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { findLossToRepairFirst, listBackups } from '../observe/restorable.ts'
+import { findLossToRepairFirst } from '../observe/restorable.ts'
 import { type Observation, observeHosts, type DataLossReport } from '../observe/observation.ts'
 import { guardPlan, readHosts } from '../observe/readHosts.ts'
 import { checkStore, type StoreCheck } from './backupStore.ts'
@@ -39,6 +29,7 @@ import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { askAfterFirstRound } from '../observe/askTwice.ts'
 import { warnOfUnansweredQueries } from '../../diagnosis/unanswered.ts'
+import { adviseOnUnrestoredVolumes } from './unrestoredVolumes.ts'
 import { observeFormerMachines } from '../observe/formerMachines.ts'
 import {
   listStacksFailingClients,
@@ -210,40 +201,4 @@ async function readStatusFacts(
     unreachable: new Map([...unreachable, ...observed.unreachable]),
     unanswered: [...unanswered, ...observed.unanswered],
   }
-}
-
-/** Until its first backup, tells a swarm that was installed anew of the volumes that the store has from the swarm before it. */
-async function adviseOnUnrestoredVolumes(
-  playbook: ValidPlaybook,
-  facts: Facts,
-  connection: Connection,
-  io: Io,
-): Promise<string | undefined> {
-  const { topology, file } = playbook
-  const begunEmpty = locateVolumes(topology, facts).filter(
-    one => one.is === 'home' && one.copy && !one.copy.isRestored,
-  )
-  if (!topology.backup || begunEmpty.length === 0 || isAccepted(topology, DATA_LOST)) return undefined
-  if (rateNewestBackup(topology, facts).is !== 'none') return undefined
-  const backupSets = await listBackups(playbook, connection, io)
-  if ('unreadable' in backupSets) return undefined
-  const swarmIds = listSwarmIds(topology, facts)
-  for (const { volume } of begunEmpty) {
-    const part = nameVolumeData(volume)
-    const { source } =
-      chooseRestore(topology, backupSets, { wanted: { parts: [part], isAlone: true, swarmIds } }) ?? {}
-    if (!source?.data.some(({ name, count }) => name === part && count > 0)) continue
-    if (
-      isBackupOf(topology, source.set, { swarmIds }) ||
-      wasClusterResetSinceBackup(topology, facts, source.name)
-    )
-      continue
-    const restore = formatCommand({
-      verb: 'restore',
-      file,
-      flags: { backup: source.name, volume: volume.name },
-    })
-    return `inspect ${part}: this swarm has not restored it, and the store has it from an earlier one. \`${restore}\` brings that data back. To do without it, accept ${DATA_LOST} for one backup`
-  }
-  return undefined
 }

@@ -7,7 +7,7 @@ import { isSetName } from '../../../src/products/backupSets/backupSet.ts'
 import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { getServiceKeys } from '../../../src/simulated/state/customServices.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
-import { checkStoreOutlastsJob } from '../../../src/workflow/apply/planGuards.ts'
+import { checkStoreOutlastsJob } from '../../../src/workflow/apply/storeInCheckout.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { captureIo } from './captureIo.ts'
 import { editFile, editPlaybook, installForTest, type Operated, succeed } from './operated.ts'
@@ -131,7 +131,9 @@ it('advises no repair if only a backup and a pin are due', async () => {
   const site = await installForTest('volumes')
   editFile(site, 'files/orders/compose.yml', 'node.hostname == w1', 'node.role == worker')
   await succeed(site, 'runbook apply volumes.yml --yes')
-  const database = Object.values(getSwarms(site.simulation))[0].stacks.shop.services.shop_db
+  const database =
+    Object.values(getSwarms(site.simulation))[0]?.stacks?.['shop']?.services['shop_db'] ??
+    expect.fail('no database')
   database.spec = withPin(database.spec, undefined)
   const { text } = await site.type('runbook status volumes.yml --verbose')
   expect(text).toContain('runbook backup create')

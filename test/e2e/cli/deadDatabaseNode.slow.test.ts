@@ -3,7 +3,7 @@ import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { editFile, type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1

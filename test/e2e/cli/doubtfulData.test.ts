@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { exit } from '../../../src/os/exit.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { editPlaybook, installForTest, type Operated, succeed } from './operated.ts'
 import { wrapSessions } from './wrapSessions.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { openVolumeThroughItsService } from '../../../src/simulated/volumeUses.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 

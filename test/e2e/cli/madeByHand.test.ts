@@ -6,7 +6,7 @@ import { createBareHost } from '../../../src/os/bareHost.ts'
 import { findPin } from '../../../src/products/stacks/pin.ts'
 import { findService } from '../../../src/simulated/serviceRequests.ts'
 import { findSwarmOfHost, getSwarms } from '../../../src/simulated/state/docker.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import {
   editPlaybook,
   type Operated,

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { fetchAndMaskSecrets } from '../../../src/adapters/secrets/secrets.ts'
 import { forgetKnownSecrets, maskKnownSecrets } from '../../../src/run/redact.ts'
-import { addRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { editPlaybook, operate, type Operated, operateInstalled } from './operated.ts'
 

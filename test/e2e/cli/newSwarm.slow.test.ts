@@ -6,7 +6,7 @@ import { Unreachable } from '../../../src/hosts/session.ts'
 import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
 import { sha256Hex } from '../../../src/plan/canonical.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { captureIo } from './captureIo.ts'
 import {
   editFile,

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { createBareHost } from '../../../src/os/bareHost.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { editPlaybook, type Operated, operateInstalled, rewritePlaybook, succeed } from './operated.ts'
 
 const SWARM = `runbook: 1

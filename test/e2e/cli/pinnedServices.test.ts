@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { findPin, withPin } from '../../../src/products/stacks/pin.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { editFile, editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
 
 const COMPOSE = 'files/orders/compose.yml'

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import {
   editFile,
   editPlaybook,

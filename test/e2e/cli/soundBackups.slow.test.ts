@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { stopService } from '../../../src/simulated/faults/damage.ts'
 import { readEngineState } from '../../../src/simulated/state/docker.ts'
 import { getServiceKeys, wipeOrRestoreServiceData } from '../../../src/simulated/state/customServices.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const ROWS = Array.from({ length: 20 }, (_, i) => `row ${i}`)

@@ -14,7 +14,7 @@ import type { Event } from '../../../src/run/event.ts'
 import { openJournal } from '../../../src/run/journal.ts'
 import { decodeJournalCopy } from '../../../src/run/replicate.ts'
 import type { StoredKind } from '../../../src/plan/stored.ts'
-import { addRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import {
   findLeaks,
   listMarked,

@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest'
 import { findVolume } from '../../../src/simulated/volumeUses.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
 import { interceptCommands } from './wrapSessions.ts'
 

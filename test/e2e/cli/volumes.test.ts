@@ -7,7 +7,7 @@ import { newVolume, openVolumeThroughItsService } from '../../../src/simulated/v
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { editFile, editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
 import { interceptCommands, replaceAnswers, wrapSessions } from './wrapSessions.ts'

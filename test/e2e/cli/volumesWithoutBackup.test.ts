@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest'
 import { findPin, withPin } from '../../../src/products/stacks/pin.ts'
 import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
-import { addRows, listRows } from '../../../src/workflow/sandbox/server.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { editFile, editPlaybook, type Operated, operateInstalled, operateOnce, succeed } from './operated.ts'
 
 const SWARM = `runbook: 1

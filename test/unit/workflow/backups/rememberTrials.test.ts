@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { type Store, StoreError } from '../../../../src/run/store.ts'
-import { rememberTrials } from '../../../../src/workflow/backups/afterTrial.ts'
+import { rememberTrials } from '../../../../src/workflow/backups/rememberTrials.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { operate } from '../../../e2e/cli/operated.ts'

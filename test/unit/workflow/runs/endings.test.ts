@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Run } from '../../../../src/run/fold.ts'
 import { createNextCommandSuggesterForFailedRun } from '../../../../src/workflow/runs/outdated.ts'
-import { withoutStepsDoneBy } from '../../../../src/workflow/runs/rollback.ts'
+import { withoutStepsDoneBy } from '../../../../src/workflow/runs/rollbackAttempts.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 import { join } from '../../../support/toy.ts'
 import { planOf } from '../../run/scripted.ts'

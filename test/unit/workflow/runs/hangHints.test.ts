@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Event } from '../../../../src/run/event.ts'
 import { createLogView } from '../../../../src/views/lines.ts'
-import { withHangHints } from '../../../../src/workflow/runs/display.ts'
+import { withHangHints } from '../../../../src/workflow/runs/hangHints.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 
 const JOIN = 'dtr.join@d3'

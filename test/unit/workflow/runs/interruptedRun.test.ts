@@ -7,7 +7,7 @@ import { findDeadBackupSafeToTakeOver } from '../../../../src/workflow/runs/dead
 import { HostLocked } from '../../../../src/workflow/runs/lock.ts'
 import { listOpenCommands, mayHaveStepsStillRunning } from '../../../../src/workflow/runs/openCommands.ts'
 import { createRunFolder, loadRun } from '../../../../src/workflow/runs/runFolder.ts'
-import { leaveOutSilentHosts } from '../../../../src/workflow/runs/rollback.ts'
+import { leaveOutSilentHosts } from '../../../../src/workflow/runs/silentHosts.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { join } from '../../../support/toy.ts'
 import { planOf } from '../../run/scripted.ts'

@@ -4,7 +4,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { listRequiredFacts } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
-import { canReuseFactsWithoutRereading } from '../../../../src/workflow/runs/runLocked.ts'
+import { canReuseFactsWithoutRereading } from '../../../../src/workflow/runs/stableFacts.ts'
 import { example, observe, planOf, createSetup } from '../../products/dtr/onSimulator.ts'
 
 const topology = example('minimal')

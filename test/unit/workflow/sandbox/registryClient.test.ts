@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { addMachines } from '../../../../src/workflow/sandbox/machines.ts'
-import { requestImage } from '../../../../src/workflow/sandbox/server.ts'
+import { requestImage } from '../../../../src/workflow/sandbox/registryClient.ts'
 import { operateInstalled } from '../../../e2e/cli/operated.ts'
 
 it('a push gets through while one balancer is left, and fails once all are wiped', async () => {

@@ -4,7 +4,7 @@ import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 import {
   adviseIfServiceLoadFailed,
   adviseIfVolumeRestoreFailed,
-} from '../../../../src/workflow/runs/outdated.ts'
+} from '../../../../src/workflow/runs/failedLoad.ts'
 
 const script = (name: string, arg: string) => ({ exec: { argv: ['sh', '-c', '', name, arg] } })
 const fill = (volume: string, service: string) => ({

@@ -1,0 +1,91 @@
+import { canonicalJson } from '../../plan/canonical.ts'
+import { isObject } from '../../plan/check.ts'
+import type { HostName, Json } from '../../plan/step.ts'
+import { joinFirstNames } from '../../views/lists.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+
+const MEMBER_NOUNS = {
+  manager: 'manager',
+  dtr: 'replica',
+  registry: 'registry host',
+  loadBalancer: 'balancer',
+  worker: 'worker',
+}
+const MEMBER_LIST = /^\w+\.(?:managers|workers|replicas|hosts)$/
+/** Any other value is only named, since it may be long or hold a password. */
+const SHOWN_KEY = /^(?!vars\.|.*\.vars\.).*\.(?:version|address|port|kind|site)$/
+const MOST_PARTS = 5
+
+interface Difference {
+  readonly key: string
+  readonly was: Json | undefined
+  readonly is: Json | undefined
+}
+
+function listDifferences(was: Json | undefined, is: Json | undefined, key = ''): readonly Difference[] {
+  if (isObject(was) && isObject(is))
+    return Object.keys({ ...was, ...is }).flatMap(name =>
+      listDifferences(was[name], is[name], key ? `${key}.${name}` : name),
+    )
+  return canonicalJson(was ?? null) === canonicalJson(is ?? null) ? [] : [{ key, was, is }]
+}
+
+const compare = (was: unknown, is: unknown) => listDifferences(was as Json, is as Json)
+
+/** Maps each secret's new reference to the one that the earlier playbook had in its place. */
+export function mapMovedSecrets(
+  earlier: ValidPlaybook,
+  playbook: ValidPlaybook,
+): ReadonlyMap<string, string> {
+  const moved = new Map<string, string>()
+  const earlierText = JSON.stringify(earlier.topology)
+  for (const { key, was, is } of compare(earlier.topology, playbook.topology))
+    if (
+      key.endsWith('.secret') &&
+      typeof was === 'string' &&
+      typeof is === 'string' &&
+      !earlierText.includes(JSON.stringify({ secret: is }))
+    )
+      moved.set(is, was)
+  return moved
+}
+
+function listMembers({ topology: { roles } }: ValidPlaybook, role: string): readonly HostName[] {
+  return (roles[role] ?? []).filter(host => role !== 'worker' || !roles['dtr']?.includes(host))
+}
+
+/** Says in a sentence how two playbooks differ, and then what a plan without hosts has to assume of that. */
+export function summarizeEdit(earlier: ValidPlaybook, playbook: ValidPlaybook): string | undefined {
+  const namedHosts: HostName[] = []
+  const ofMembers = Object.entries(MEMBER_NOUNS).flatMap(([role, noun]) => {
+    const [was, is] = [listMembers(earlier, role), listMembers(playbook, role)]
+    const [gone, added] = [was.filter(host => !is.includes(host)), is.filter(host => !was.includes(host))]
+    const name = (hosts: readonly HostName[]) =>
+      `${noun}${hosts.length > 1 ? 's' : ''} ${joinFirstNames(hosts, MOST_PARTS)}`
+    namedHosts.push(...gone, ...added)
+    if (gone.length === 0) return added.length > 0 ? `adds ${name(added)}` : []
+    return added.length > 0
+      ? `replaces ${name(gone)} by ${joinFirstNames(added, MOST_PARTS)}`
+      : `no longer lists ${name(gone)}`
+  })
+  const differences = compare(earlier.cluster?.written, playbook.cluster?.written)
+  const ofKeys = differences.flatMap(({ key, was, is }) => {
+    if (namedHosts.some(host => key === `hosts.${host}` || MEMBER_LIST.test(key))) return []
+    if (was === undefined || is === undefined) return `${was === undefined ? 'adds' : 'deletes'} ${key}`
+    const isShown = SHOWN_KEY.test(key) && typeof was !== 'object' && typeof is !== 'object'
+    return isShown ? `changes ${key} from ${was} to ${is}` : `changes ${key}`
+  })
+  if (ofMembers.length + ofKeys.length === 0) return undefined
+  const hasNewAddress = differences.some(({ key }) => /^hosts\..*\.address$/.test(key))
+  return [
+    `This edit ${joinFirstNames([...ofMembers, ...ofKeys], MOST_PARTS)}.`,
+    ...[...mapMovedSecrets(earlier, playbook)].map(
+      ([is, was]) => `The plan assumes that ${is} has the value of ${was}.`,
+    ),
+    ...(hasNewAddress
+      ? [
+          'The plan assumes that a new IP address is an empty machine, and that the old one is off; while that runs, apply may refuse.',
+        ]
+      : []),
+  ].join(' ')
+}

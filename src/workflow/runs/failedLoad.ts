@@ -1,0 +1,60 @@
+// The ways out of a restore in which a volume has failed. If its backup set is at fault, a resume only repeats the failure.
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Step, Value } from '../../plan/step.ts'
+import { getSubject } from '../../plan/stepId.ts'
+import type { RunReport } from '../../views/summary.ts'
+import type { PlanWithOrigin } from './runFolder.ts'
+
+function listScriptArgs({ run }: Step, name: string): readonly Value[] {
+  const argv = run.map(op => ('exec' in op ? op.exec.argv : [])).find(words => words[3] === name)
+  return argv?.slice(4) ?? []
+}
+const listServices = (step: Step) => listScriptArgs(step, 'runbook-volume-hold')
+const fillsVolume = (step: Step): boolean => listScriptArgs(step, 'runbook-volume-swap').length > 0
+
+/** Returns the lines that replace the advice to resume such a run, or undefined for any other run. */
+export function adviseIfVolumeRestoreFailed(
+  { plan, origin: { by, named: file } }: PlanWithOrigin,
+  { run, next }: RunReport,
+): readonly string[] | undefined {
+  const unrestored = plan.steps.filter(step => fillsVolume(step) && run.steps.get(step.id)?.state !== 'done')
+  const failed = unrestored.find(({ id }) => run.steps.get(id)?.failure?.why === 'exit')
+  if (!failed || by?.verb !== 'restore') return undefined
+  const formatRestore = (steps: readonly Step[], backup: string | undefined): string => {
+    const volume = steps.map(getSubject)
+    return formatCommand({ verb: 'restore', file, flags: { backup, volume, to: by.only?.to } })
+  }
+  const later = unrestored.filter(step => step !== failed)
+  // A restore starts a volume's services, which must have all their data by then.
+  const sharesService = later.flatMap(listServices).some(service => listServices(failed).includes(service))
+  const olderRestore = formatRestore(sharesService ? unrestored : [failed], 'NAME')
+  // A whole restore takes each volume from its newest sound set.
+  const restOfRestore = sharesService || later.length === 0 ? '' : formatRestore(later, by.only && by.set)
+  const listing = formatCommand({ verb: 'backup list', file })
+  const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1
+  return [
+    `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${olderRestore}\`.`,
+    ...(restOfRestore ? [`The other volumes need not wait: \`${restOfRestore}\`.`] : []),
+    `next: ${hasFailedAgain && !next.includes('--replan') ? restOfRestore || listing : next}`,
+  ]
+}
+
+/** The same for a declared service whose dump has failed to load. */
+export function adviseIfServiceLoadFailed(
+  { plan, origin: { by, named: file } }: PlanWithOrigin,
+  { run, next }: RunReport,
+): readonly string[] | undefined {
+  const failed = plan.steps.find(
+    ({ id, kind }) => kind === 'service.load' && run.steps.get(id)?.failure?.why === 'exit',
+  )
+  if (!failed || by?.verb !== 'restore') return undefined
+  const service = getSubject(failed)
+  const restore = formatCommand({ verb: 'restore', file, flags: { backup: 'NAME', service } })
+  const listing = formatCommand({ verb: 'backup list', file })
+  const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1
+  return [
+    `Clients that were kept away from ${service} stay out until a restore of it has ended.`,
+    `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${restore}\`.`,
+    `next: ${hasFailedAgain && !next.includes('--replan') ? listing : next}`,
+  ]
+}

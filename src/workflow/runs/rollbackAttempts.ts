@@ -1,0 +1,41 @@
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import { isUndo } from '../../plan/reversible.ts'
+import type { Plan } from '../../plan/step.ts'
+import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
+import { findReplacingRun, listReplacedRunIds, listRunIds, loadRun, type StoredRun } from './runFolder.ts'
+
+interface RunToUndo {
+  readonly storedRun: StoredRun
+  /** Earlier rollbacks of the run that did not finish, oldest first. */
+  readonly attempts: readonly StoredRun[]
+}
+
+/** Loads the run that `rollback` means. An unfinished rollback stands for the run that it undoes, so the same line can be repeated. */
+export function loadRunToUndo(runsDir: string, id: string | undefined): RunToUndo {
+  const requestedRun = loadRun(runsDir, id)
+  return findUnfinishedRollback(runsDir, requestedRun) ?? { storedRun: requestedRun, attempts: [] }
+}
+
+function findUnfinishedRollback(runsDir: string, run: StoredRun): RunToUndo | undefined {
+  const rollback = findLastRollback(runsDir, run)
+  if (!rollback || listUnfinishedSteps(rollback).length === 0) return undefined
+  const [undoneRunId = '', ...earlierAttemptIds] = listReplacedRunIds(rollback.origin)
+  // Only `resume` can settle a step in doubt.
+  if (mayHaveStepsStillRunning(rollback) || !listRunIds(runsDir).includes(undoneRunId)) return undefined
+  const earlierAttempts = earlierAttemptIds.map(id => loadRun(runsDir, id))
+  return { storedRun: loadRun(runsDir, undoneRunId), attempts: [...earlierAttempts, rollback] }
+}
+
+/** Follows the rollbacks that have replaced a run, which may itself be one. */
+function findLastRollback(runsDir: string, run: StoredRun): StoredRun | undefined {
+  const successorId = findReplacingRun(run.at)
+  const successor = successorId === undefined ? undefined : loadRun(runsDir, successorId)
+  if (successor?.plan.steps.some(isUndo)) return findLastRollback(runsDir, successor)
+  return run.plan.steps.some(isUndo) ? run : undefined
+}
+
+export function withoutStepsDoneBy(attempts: readonly StoredRun[], rollback: Plan): Plan {
+  const stepRuns = attempts.flatMap(attempt => [...replayJournal(attempt).steps])
+  const doneIds = new Set(stepRuns.filter(([, { state }]) => state === 'done').map(([id]) => id))
+  return { ...rollback, steps: filterStepsKeepingDependencies(rollback.steps, ({ id }) => !doneIds.has(id)) }
+}

@@ -1,0 +1,23 @@
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import { openVolumeThroughItsService } from '../../simulated/volumeUses.ts'
+import type { Simulation } from '../../simulator/simulation.ts'
+
+/** @throws CommandError if no task serves with the volume */
+function openSimulatedDatabase(simulation: Simulation, volume: string) {
+  const files = openVolumeThroughItsService(simulation, volume)
+  if (!files)
+    throw new CommandError('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
+  return files
+}
+
+/** Writes rows to a volume through its service. They are encoded, since a simulated archive holds ASCII only. */
+export function addRows(simulation: Simulation, volume: string, rows: readonly string[]): void {
+  const files = openSimulatedDatabase(simulation, volume)
+  for (const row of rows) files[`row-${Object.keys(files).length}`] = encodeURIComponent(row)
+}
+
+export function listRows(simulation: Simulation, volume: string): readonly string[] {
+  const databaseFiles = Object.entries(openSimulatedDatabase(simulation, volume))
+  const oneFilePerRow = databaseFiles.filter(([fileName]) => fileName.startsWith('row-'))
+  return oneFilePerRow.map(([, encodedRow]) => decodeURIComponent(encodedRow))
+}
