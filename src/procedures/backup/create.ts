@@ -30,7 +30,6 @@ import {
   type PartName,
   substituteBackupName,
   isOfSwarm,
-  INVENTORY_FILE,
 } from '../../products/backupSets/backupSet.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
@@ -40,11 +39,6 @@ import { buildBootstrapperCommand } from '../../products/dtr/commands.ts'
 import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../products/dtr/queries.ts'
 import { pullImageScript } from '../../products/dtr/scripts.ts'
 import { withDtrVersion } from '../../products/dtr/upgradePath.ts'
-import {
-  buildImageInventoryCommand,
-  findStorageArgs,
-  type RegistryAccess,
-} from '../../products/inventory/facts.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { buildSaveObjectsOp } from '../../products/swarmObjects/saved.ts'
 import { buildNodeByNameCheck } from '../../products/swarm/checks.ts'
@@ -63,6 +57,7 @@ import { ucpSpecAtVersion } from '../../products/ucp/upgradePath.ts'
 import { planEngineStop, listServicesOnManager } from './stackServices.ts'
 import { listExpectedOutagesDuringRestart } from '../upgrade/engine.ts'
 import { listPassingHealthChecks } from '../upgrade/voters.ts'
+import { buildInventoryStep } from './inventory.ts'
 import type { RegistryBackup } from './openRegistry.ts'
 import { chainStages } from './order.ts'
 import type { BackupContext } from './plan.ts'
@@ -400,31 +395,4 @@ function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: r
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     inDoubt: 'ask',
   })
-}
-
-/** Builds the step that lists the registry's tags. It runs before they are archived, so that the backup set has all that it lists. */
-function buildInventoryStep(
-  { folder, set: backupSet, spec, topology }: BackupContext,
-  { host, args }: RegistryAccess,
-): Step {
-  const file = `${folder}/${INVENTORY_FILE}`
-  const timeoutSeconds = ARCHIVE_TIMEOUT_SECONDS
-  const storageArgs = findStorageArgs(topology)
-  return {
-    ...stepDefaults,
-    id: `backup.inventory@${host}`,
-    kind: 'backup.inventory',
-    title: `List every tag, and check on ${host} that it ${storageArgs ? 'has all its layers' : 'can be pulled'}`,
-    section: 'Backup',
-    host,
-    needs: [],
-    run: [
-      { exec: buildImageInventoryCommand({ ...args, ...storageArgs }, 'all', file), timeoutSeconds },
-      { keep: file, as: `${backupSet.set}/${INVENTORY_FILE}`, store: spec.store, timeoutSeconds },
-      scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, INVENTORY_FILE], 60),
-    ],
-    goal: [buildArchiveUploadedCheck(host, folder, INVENTORY_FILE)],
-    withinSeconds: 10,
-    takes: { p50Seconds: 10, p90Seconds: 900 },
-  }
 }

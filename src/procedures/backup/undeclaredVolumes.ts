@@ -1,4 +1,4 @@
-// Asks the swarm for volumes that the playbook does not know. `validate` loads rules.ts, and needs none of these imports.
+// Asks the swarm for volumes that the playbook does not know. `validate` loads coverage.ts, and needs none of these imports.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'

@@ -3,24 +3,20 @@ import { type Product, withPlanner } from '../../compile/product.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Step, Op } from '../../plan/step.ts'
+import type { Step } from '../../plan/step.ts'
 import { getSubject } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
-import { isObjectStore } from '../../products/copy/addresses.ts'
 import { emptyShareScript } from '../../products/copy/scripts.ts'
-import { asDtrTopology, dtrSettingsQuery } from '../../products/dtr/queries.ts'
-import { buildStorageLocationSettings } from '../../products/dtr/storageLocation.ts'
 import { isFolder } from '../../products/volumes/folders.ts'
-import { buildSetStorageOp } from '../apply/dtr/migrate.ts'
-import { FILE_SYSTEM_STORAGE_JSON, storageSectionJson } from '../apply/dtr/objectStorage.ts'
 import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
 import { dtr } from '../catalog/dtr.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { productsForRestore } from '../restore/products.ts'
 import { type RestoreSource, SET_ASIDE } from '../restore/steps.ts'
-import { buildCutOffStep, buildCutOffOp } from './cutOff.ts'
+import { buildCutOffStep } from './cutOff.ts'
+import { withStorageOfCopy } from './dtrStorage.ts'
 import { checkHostsAreApart, listCopyQueries } from './findings.ts'
 import { buildFinishSteps, buildNoteUnfinishedOp, checkNoClusterRuns } from './runningCluster.ts'
 import { checkCutOff, checkNoStepsAreShared, warnOfReplacedClients } from './remainingWays.ts'
@@ -107,38 +103,4 @@ function withShareChecked(step: Step): readonly Step[] {
     takes: { p50Seconds: 1, p90Seconds: 5 },
   }
   return [check, { ...step, needs: [...needs, check.id] }]
-}
-
-const isDtrRestore = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('runbook-dtr-restore')
-
-/**
- * Gives a restored DTR the copy's storage. Until it has that, its containers reach no object store.
- * DTR's backup has the bucket and the keys of its object store, and `dtr restore` has no flag that replaces them.
- */
-function withStorageOfCopy(topology: Topology, step: Step): Step {
-  const { storage, original } = topology
-  const dtrTopology = asDtrTopology(topology)
-  const replica = dtrTopology?.dtr.replicas.find(({ host }) => host === step.host)
-  const hasBucket = isObjectStore(storage)
-  const hadBucket = original?.addresses.some(one => one.isObjectStore)
-  if (step.kind !== 'restore.dtr' || !dtrTopology || !replica || !(hasBucket || hadBucket)) return step
-  const settings = dtrSettingsQuery(dtrTopology, replica)
-  // An export with mount options is attached by a later step.
-  const isAttachedLater = storage.kind === 'nfs' && storage.options !== undefined
-  const expected = buildStorageLocationSettings(isAttachedLater ? { kind: 'local' } : storage)
-  const hasOwnStorage = { ...settings, is: { storage: expected } }
-  const restoreAndSwitch = (restore: Op): readonly Op[] => [
-    ...(hasBucket ? [buildCutOffOp(topology, { barsObjectStores: true })] : []),
-    restore,
-    { await: [{ ...settings, is: { storage: {} } }], withinSeconds: 300 },
-    buildSetStorageOp(dtrTopology.ucp, replica, storageSectionJson(storage) ?? [FILE_SYSTEM_STORAGE_JSON]),
-    { await: [hasOwnStorage], withinSeconds: 120 },
-    ...(hasBucket ? [buildCutOffOp(topology)] : []),
-  ]
-  return {
-    ...step,
-    notes: [...(step.notes ?? []), `DTR gets the storage of ${topology.name}, in place of that in the set`],
-    run: step.run.flatMap(op => (isDtrRestore(op) ? restoreAndSwitch(op) : op)),
-    goal: isAttachedLater ? step.goal : [...step.goal, hasOwnStorage],
-  }
 }

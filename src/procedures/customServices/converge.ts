@@ -1,18 +1,10 @@
-import { isAccepted } from '../../compile/accept.ts'
 import type { StepPlanner } from '../../compile/product.ts'
 import {
   doFollowersServeClients,
   findExpectedClusterId,
   mayHaveUndetectableLeader,
-  explainMissingServiceData,
 } from '../../diagnosis/customServices.ts'
-import {
-  adviseOnSplitOrReplacedCluster,
-  compareClusters,
-  explainDisagreement,
-} from '../../diagnosis/serviceIdentity.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
-import { NOT_ONE_CLUSTER } from '../../findings/customServices.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NO_UNDO, skipStepIf } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -36,15 +28,10 @@ import { expandSteps } from '../customSteps/expand.ts'
 import { isLeftStopped } from '../customSteps/outages.ts'
 import { idsOf } from '../customSteps/place.ts'
 import { checkColdStart } from './coldStart.ts'
+import { checkAgreement, planRecordingClusterId } from './identity.ts'
 import { describeMembers, explainInconclusiveCommand, planMembershipStepsBeforeStart } from './members.ts'
 import { planMemberChanges } from './membership.ts'
 import { buildServiceStep } from './steps.ts'
-import {
-  buildRecordClusterIdOp,
-  identityQuery,
-  listHasIdChecks,
-  readIdAtRunTime,
-} from '../../products/customServices/identity.ts'
 
 /** Custom steps install a service. What is left: to found it or change its members, to wait for them, and to note a known id on them. */
 export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
@@ -179,38 +166,4 @@ function checkMemberListIsReadable(service: CustomService, facts: Facts): readon
   const message = `${service.name} could not tell its members, so none is added or removed`
   const help = `on ${healthy.host}, 'members.list' must print only names or addresses, as the playbook has them`
   return [createFinding('RB1422', service.path, message, help, healthy.host)]
-}
-
-/** Plans the member's note. If the plan cannot know the id, the member must agree with the first healthy one. */
-export function planRecordingClusterId(
-  service: CustomService,
-  member: ServiceMember,
-  facts: Facts,
-): readonly Step[] {
-  if (!hasCommand(service, 'identity')) return []
-  const id = findExpectedClusterId(service, facts)
-  const healthy = service.members.find(peer => checkHolds(buildHealthyCheck(service, peer), facts))
-  const referenceMember = healthy ?? service.members[0] ?? member
-  // A healthy member may still be fetching the data that has the id.
-  const awaited = new Set(id === undefined ? [referenceMember, member] : [member])
-  const hasId = [...awaited].flatMap(one => listHasIdChecks(service, one))
-  const recordId = buildRecordClusterIdOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
-  const step = buildServiceStep(service, member.host, {
-    kind: 'service.note',
-    title: `Note on ${member.host} which cluster ${service.name} is`,
-    run: [{ await: hasId, withinSeconds: service.withinSeconds }, recordId],
-    goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
-    undo: NO_UNDO,
-  })
-  return [step]
-}
-
-function checkAgreement(topology: Topology, service: CustomService, facts: Facts): readonly Finding[] {
-  const agreement = compareClusters(service, facts)
-  const disagreement = explainDisagreement(agreement)
-  const isLossAccepted =
-    isAccepted(topology, 'RB1427') && explainMissingServiceData(service, facts) !== undefined
-  if (disagreement === undefined || isLossAccepted) return []
-  const help = adviseOnSplitOrReplacedCluster(service, agreement)
-  return [createFinding(NOT_ONE_CLUSTER, service.path, `${service.name} ${disagreement}`, help)]
 }

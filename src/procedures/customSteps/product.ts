@@ -11,9 +11,7 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product, ProductSteps } from '../../compile/product.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
-import { requireStringArg } from '../../os/text.ts'
-import { type Facts, lookUpAnswer, isFact } from '../../plan/fact.ts'
-import type { Check, Step, ChangeHandler } from '../../plan/step.ts'
+import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { playbookStepFacts, playbookStepKindDocs } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
@@ -23,7 +21,7 @@ import { listSourceHosts } from './copyOrder.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { addWaitsAcrossHosts } from './hostOrder.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
-import { buildPendingHandlerMarkerName } from './onChange.ts'
+import { markStartOfNewUnitAsMaybeNeeded } from './newUnits.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
 import { moveMembershipStepsBeforeStarts } from './openings.ts'
 import {
@@ -38,6 +36,7 @@ import { buildRevocationSteps, checkWhatLoginStillNeeds, listRevocationQueries }
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { listOutageQueries } from './swarmServices.ts'
 import { rankForRollingRestartLowestFirst } from './turns.ts'
+import { listHandlersExcludedByOnlyFlag } from './unselectedHandlers.ts'
 
 /** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
@@ -141,37 +140,4 @@ function checkStepOrderIfPlannable(
     // Planning can throw if the playbook has other errors. Other validation rules report those.
     return []
   }
-}
-
-function markStartOfNewUnitAsMaybeNeeded(step: Step, { services = [] }: Topology, facts: Facts): Step {
-  const checksUnitYetToBeInstalled = (check: Check): boolean =>
-    isFact(check.fact, 'os.service') &&
-    lookUpAnswer(check, facts) === null &&
-    services.some(({ units }) => units.includes(requireStringArg(check.args, 'name')))
-  const mayPackageInstallStartUnit =
-    step.kind === 'step.service' && step.goal.length > 0 && step.goal.every(checksUnitYetToBeInstalled)
-  return mayPackageInstallStartUnit ? markAsOnlyIfStillNeeded(step) : step
-}
-
-function markAsOnlyIfStillNeeded(step: Step): Step {
-  return { ...step, mayFollow: { checks: step.goal, hosts: [step.host], atOnce: true } }
-}
-
-function listHandlersExcludedByOnlyFlag(topology: Topology, facts: Facts): readonly ChangeHandler[] {
-  const runIdByMarker = readPendingHandlerMarkers(topology, facts)
-  const handlers = expandSteps(topology, facts).unselectedEntries.filter(({ spec }) => spec.onChange)
-  return handlers.flatMap(entry =>
-    entry.steps.map(({ host }) => {
-      const pendingMarker = buildPendingHandlerMarkerName(entry, entry.slug, host, topology.name)
-      const handler = { owed: pendingMarker, name: entry.name, host }
-      const pendingSinceRun = runIdByMarker.get(pendingMarker)
-      return pendingSinceRun === undefined ? handler : { ...handler, since: pendingSinceRun }
-    }),
-  )
-}
-
-function readPendingHandlerMarkers(topology: Topology, facts: Facts): ReadonlyMap<string, string> {
-  const queries = listPendingHandlerQueries(topology)
-  const pendingHandlers = queries.flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {}))
-  return new Map(pendingHandlers.map(([handler, runId]) => [`${topology.name}/${handler}`, runId]))
 }

@@ -1,4 +1,3 @@
-import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Canaries, CanaryRequest, CanaryResult, ClientCanary, Drill } from '../../plan/drill.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -8,10 +7,8 @@ import { listCustomServices } from '../../products/customServices/declared.ts'
 import { CLIENT_SCRIPT_NAME, describeServiceForSimulator } from '../../products/customServices/facts.ts'
 import { curlLoginConfig } from '../../products/curlLogin.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
+import { canaryScript, openCanaryScript } from './canaryScript.ts'
 import { toRequestArgv } from '../../products/stacks/request.ts'
-
-export const canaryScript = embedScript('procedures/faults/dtrCanary.sh')
-export const openCanaryScript = embedScript('procedures/faults/openCanary.sh')
 
 const CANARY_REPOSITORY = 'runbook-drill'
 const TIMEOUT_SECONDS = 40

@@ -18,14 +18,9 @@ import { shareLoss } from './shareLoss.ts'
 import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
-import {
-  managersTotalLoss,
-  openRegistryTotalLoss,
-  dtrTotalLoss,
-  swarmTotalLoss,
-  serviceLoss,
-  volumeLoss,
-} from './totalLoss.ts'
+import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
+import { serviceLoss } from './serviceLoss.ts'
+import { volumeLoss } from './volumeLoss.ts'
 import { volumeNodeLoss } from './volumeNodeLoss.ts'
 import { workerLoss } from './workerLoss.ts'
 

@@ -1,5 +1,5 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
-import type { StepPlanner, Context } from '../../compile/product.ts'
+import type { StepPlanner } from '../../compile/product.ts'
 import { listStoppedReplicasDroppedByDtr } from '../../diagnosis/givenUpAtRest.ts'
 import { wasGivenUp, diagnoseHost } from '../../diagnosis/hosts.ts'
 import {
@@ -13,7 +13,7 @@ import {
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
-import { listMissingVolumes, locateVolumes } from '../../diagnosis/volumes.ts'
+import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
 import {
   chainSteps,
@@ -26,20 +26,15 @@ import type { KindName } from '../../plan/names.gen.ts'
 import type { Check, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forceNewCluster.ts'
-import { stackStepDefaults } from '../../products/stacks/wait.ts'
-import { isBackedUp, getHostRecordOwner } from '../../products/volumes/declared.ts'
+import { isBackedUp } from '../../products/volumes/declared.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { deleteDroppedReplicasAtStart } from '../apply/docker/droppedReplicas.ts'
 import { planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
-import { pickStackManager } from '../apply/stacks/observation.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
-import { volumeUsageQuery } from '../../products/volumes/facts.ts'
-import { buildRetargetServicesOp, listServicesToStop, pauseServices } from '../../products/volumes/ops.ts'
-import { fitsNode } from '../apply/volumes/placement.ts'
 import { buildLeaveLostSwarmStep } from '../restore/leaveLostSwarm.ts'
 import { reuseApplySteps, hostSetupKinds, replicaJoinAndRemovalKinds } from './applySteps.ts'
 import { defineRecoveryRecipe, type ProductRecovery } from './defineRecipe.ts'
@@ -47,6 +42,7 @@ import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
 import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
+import { withServicesLedToMovedVolumes } from './movedVolumes.ts'
 import { listRecordQueries } from '../../diagnosis/record.ts'
 import { readReplicas } from '../../diagnosis/replicaGroup.ts'
 
@@ -257,44 +253,3 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     { ...buildDtrRecovery(lost), planner: planReplicaRejoin(lost) },
   ],
 })
-
-/**
- * Surrounds the joins of a recovery with steps that lead services to their moved volumes. A swarm that was rebuilt from an outdated
- * manager knows only a volume's former node, and would start the service on the old copy as soon as that node joins.
- */
-function withServicesLedToMovedVolumes(
-  { topology, facts }: Context,
-  joins: readonly Step[],
-): readonly Step[] {
-  const manager = pickStackManager(topology, facts)
-  const moved = locateVolumes(topology, facts).flatMap(located => {
-    if (!('copy' in located) || !located.copy || located.record?.host === located.host) return []
-    const { volume, host, copy, record } = located
-    const isFormerHostJoining = joins.some(join => join.host === record?.host)
-    const canFollow = volume.users.every(user => fitsNode(user, { name: host }))
-    return isFormerHostJoining && canFollow ? { volume, host, born: copy.born } : []
-  })
-  if (moved.length === 0) return joins
-  const records = moved.map(({ volume, host, born }): Step => {
-    const line = `${volume.name} ${getHostRecordOwner(volume)} ${host} ${born} filled\n`
-    return {
-      ...stackStepDefaults,
-      id: `volume.record@${manager}:${volume.name}`,
-      kind: 'volume.record',
-      title: `Keep the newer copy of volume ${volume.name} on ${host}`,
-      host: manager,
-      run: [buildRetargetServicesOp(manager, listServicesToStop([{ volume, host }]), line)],
-      goal: [
-        { ...volumeUsageQuery(topology, manager), is: { volumes: { [volume.name]: { home: { host } } } } },
-      ],
-      takes: { p50Seconds: 5, p90Seconds: 60 },
-    }
-  })
-  const pause = { manager, section: stackStepDefaults.section, name: 'rejoin', group: undefined }
-  const steps = pauseServices(topology, {
-    ...pause,
-    services: listServicesToStop(moved),
-    steps: [...records, ...joins],
-  })
-  return chainSteps(joins[0]?.needs ?? [], steps)
-}

@@ -1,12 +1,9 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { explainMissingServiceData } from '../../diagnosis/customServices.ts'
 import { getSwarmHealth, assessDtr } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { findSurvivingManagers } from '../../diagnosis/survivingManager.ts'
-import { locateVolumes } from '../../diagnosis/volumes.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
-import { listBackedUpServices } from '../../products/customServices/data.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -15,8 +12,6 @@ import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
-import { listVolumeQueries } from '../apply/volumes/converge.ts'
-import { customServices } from '../catalog/customServices.ts'
 
 export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-total-loss',
@@ -129,47 +124,3 @@ function totalLossRecipe(section: ClusterSection): Recipe {
 
 export const managersTotalLoss = totalLossRecipe('ucp')
 export const swarmTotalLoss = totalLossRecipe('swarm')
-
-export const serviceLoss: Recipe = defineRecoveryRecipe({
-  name: 'service-loss',
-  title: 'A service of your own has lost its data, which must be restored from a backup',
-  when: 'Fewer members than the service needs still have its data.',
-  outline: [
-    "look for the members' old disks: with them, the data is newer than any backup",
-    'stop all members, put the data in place and start them together (`runbook restore`)',
-    'a new backup',
-  ],
-  source: "the service's `data` in the playbook",
-  restores: true,
-  applies: ({ topology, facts }) =>
-    listBackedUpServices(topology).some(service => explainMissingServiceData(service, facts))
-      ? []
-      : refuseRecovery('service-loss', 'no service is known to have lost its data', ['services']),
-  recoveryPerProduct: () => [
-    {
-      productName: customServices.name,
-      listQueries: topology => customServices.listPlanningQueries(topology),
-    },
-  ],
-})
-
-export const volumeLoss: Recipe = defineRecoveryRecipe({
-  name: 'volume-loss',
-  title: 'A node has lost the volume of a service, which must be restored from a backup',
-  when: 'The swarm stands, and a volume is gone from the node on which it lay.',
-  outline: [
-    "look for the node's old disk: with it, the data is newer than any backup",
-    'stop the service, let the node join again, restore the volume and start the service (`runbook restore`)',
-    'a new backup',
-  ],
-  source: 'docs.docker.com/engine/storage/volumes',
-  restores: true,
-  applies: ({ topology, facts }) =>
-    locateVolumes(topology, facts).some(({ is }) => is === 'lost')
-      ? []
-      : refuseRecovery('volume-loss', 'no volume is known to be lost', ['stacks']),
-  recoveryPerProduct: lostHosts => [
-    ...reuseApplySteps({ docker: [] }, lostHosts),
-    { productName: 'volumes', listQueries: listVolumeQueries },
-  ],
-})

@@ -1,7 +1,5 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
-import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseHost, getHaltReason, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
-import { STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
 import { findSwarmOutage } from '../apply/swarm/nodeFindings.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
@@ -12,12 +10,7 @@ import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
-import { dtrReplicaQuery, asDtrTopology } from '../../products/dtr/queries.ts'
-import {
-  buildStorageLocationSettings,
-  isSameStorageLocation,
-  describeStorage,
-} from '../../products/dtr/storageLocation.ts'
+import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { listNodesThatMustLeaveLostSwarm } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived, mustRestoreVolumesIntoRunningSwarm } from './scope.ts'
@@ -177,25 +170,4 @@ function reportUnresponsiveManager(host: HostName, facts: Facts): readonly Findi
   const message = `Docker Engine on ${host} ${isStopped ? 'is stopped' : 'does not answer'} and may still be in a swarm, so a restore could create a second swarm`
   const help = `run \`systemctl restart docker\` on ${host}, then run the restore again`
   return [{ ...createFinding('RB0534', ['hosts', host], message, help), host }]
-}
-
-/**
- * A backup without images relies on the images still being in DTR's old storage.
- * Reports an error if the playbook names a different storage.
- */
-export function checkRestoreStorage(
-  topology: Topology,
-  backupSet: BackupSet,
-  facts: Facts,
-): readonly Finding[] {
-  const dtrTopology = asDtrTopology(topology)
-  const backedUpStorage = backupSet.dtr?.storage
-  if (!dtrTopology || !backedUpStorage || backupSet.images?.kind === 'copy') return []
-  const isDtrStillInstalled = readDtrMembership(dtrTopology, facts).installed.some(
-    ({ containers }) => containers > 0,
-  )
-  if (isDtrStillInstalled || isSameStorageLocation(topology.storage, backedUpStorage)) return []
-  const message = `the images of backup ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`
-  const help = `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`
-  return [createFinding(STORAGE_DIFFERS, ['storage'], message, help)]
 }

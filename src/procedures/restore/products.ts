@@ -35,9 +35,10 @@ import { swarm as swarmProduct } from '../catalog/swarm.ts'
 import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
-import { forecastVoteLossOfDemotedManager, planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
-import { checkSwarmRestore, listRestoreQueries, checkRestoreStorage } from './findings.ts'
+import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
+import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { listNodesThatMustLeaveLostSwarm, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
+import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import {
   listImageRestoreQueries,
   checkRegistryRestore,
@@ -66,6 +67,7 @@ import {
   pickFirstManager,
   pickFirstReplicaHost,
 } from './steps.ts'
+import { checkRestoreStorage } from './storage.ts'
 import {
   adaptVolumesToRestore,
   planStacksOfRestore,

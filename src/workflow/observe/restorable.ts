@@ -34,7 +34,8 @@ import {
   warnOfLostImages,
 } from '../../procedures/backup/lossFindings.ts'
 import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
-import { checkPlaybookFitsBackup, checkRestoreStorage } from '../../procedures/restore/findings.ts'
+import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
+import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
 import { type BackupSet, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { type Store, StoreError } from '../../run/store.ts'

@@ -1,11 +1,10 @@
 import type { Context, StepPlanner } from '../../../compile/product.ts'
-import { stepDefaults } from '../../../os/steps.ts'
 import type { Step } from '../../../plan/step.ts'
-import { buildMemberListedCheck, buildAddOrRemoveServerOp } from '../../../products/balancer/facts.ts'
 import { planManagedBalancer } from '../../../products/balancer/managed.ts'
-import type { Pool, Server } from '../../../products/balancer/pool.ts'
-import { listPools, type ExternalSpec, isMainPool } from '../../../products/balancer/pools.ts'
+import type { Pool } from '../../../products/balancer/pool.ts'
+import { listPools } from '../../../products/balancer/pools.ts'
 import { listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
+import { planExternalBalancer } from './external.ts'
 
 /** Plans the load balancer's steps. They run after UCP and DTR are set up, so that no client reaches an unready replica. */
 export const convergeBalancer: StepPlanner = context => planBalancers(context, listPools(context.topology))
@@ -21,27 +20,4 @@ export function planBalancers(context: Context, awaitedPools: readonly Pool[]): 
   // The forecast expects that DTR reaches UCP through the balancer once that is set up.
   const leaves = listRouteOpenChecks(context.topology)
   return leaves.length === 0 ? steps : steps.map(step => ({ ...step, leaves }))
-}
-
-function planExternalBalancer(context: Context, spec: ExternalSpec): readonly Step[] {
-  return listPools(context.topology)
-    .filter(isMainPool)
-    .flatMap(pool => pool.servers.map(server => buildAddMemberStep(context, spec, pool, server)))
-}
-
-function buildAddMemberStep(context: Context, spec: ExternalSpec, { product }: Pool, server: Server): Step {
-  return {
-    ...stepDefaults,
-    id: `loadBalancer.add-${product}@${spec.host}:${server.host}`,
-    kind: 'loadBalancer.add',
-    title: `Add ${server.host} to the ${product} pool`,
-    section: 'Load balancer',
-    host: spec.host,
-    needs: context.after,
-    run: [buildAddOrRemoveServerOp(spec, 'add', product, server)],
-    goal: [buildMemberListedCheck(spec, product, server.host)],
-    withinSeconds: 60,
-    takes: { p50Seconds: 2, p90Seconds: 20 },
-    undo: { run: [buildAddOrRemoveServerOp(spec, 'remove', product, server)], goal: [], withinSeconds: 60 },
-  }
 }

@@ -1,21 +1,11 @@
 import {
   findUnlistedInstalledReplicas,
   mayHaveReplicaOnStoppedEngine,
-  type MemberState,
 } from '../../../diagnosis/dtrMembers.ts'
-import {
-  describeDtrHealthVerdict,
-  type Verdict,
-  ALLOWED_OPERATIONS,
-  type Operation,
-  classifyHealthByCounts,
-} from '../../../diagnosis/dtrVerdict.ts'
+import { describeDtrHealthVerdict, type Verdict, ALLOWED_OPERATIONS } from '../../../diagnosis/dtrVerdict.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
-import { getProperty, objectOrEmpty } from '../../../os/text.ts'
-import { factsAfterChecksPass } from '../../../plan/assumeChecks.ts'
-import { checkHolds, isObject } from '../../../plan/check.ts'
-import { lookUpAnswer, type Facts, isFact } from '../../../plan/fact.ts'
-import type { FactRef, Step } from '../../../plan/step.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
+import type { FactRef } from '../../../plan/step.ts'
 import { compareVersions } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
@@ -29,8 +19,8 @@ import {
 import type { DtrChanges, ObservedDtr } from './changes.ts'
 import { hasId } from './context.ts'
 import { convergeDtr } from './converge.ts'
+import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { hostsWithStoppedEngine } from './selfRecovery.ts'
-import { listRemovedIds } from '../../../products/stepEffects.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -211,95 +201,4 @@ function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedRepl
 
 export function allowsRemovingMembers({ prune, absent }: Topology): boolean {
   return prune === true || absent !== undefined
-}
-
-interface ForbiddenStep {
-  readonly step: Step
-  readonly operation: Operation
-  readonly verdict: Verdict
-}
-
-/**
- * Returns the planned steps that are unsafe for DTR, such as joining a replica while DTR has no quorum.
- * Each step is judged by the health that DTR is expected to have after the steps before it.
- */
-export function findForbiddenSteps(
-  steps: readonly Step[],
-  changes: DtrChanges,
-  facts: Facts,
-): readonly ForbiddenStep[] {
-  const { membership, diagnosis } = changes
-  const stateById = new Map(membership.members.map(member => [member.id, member.state]))
-  const count = (wanted: MemberState) => [...stateById.values()].filter(state => state === wanted).length
-  const currentVerdict = (): Verdict =>
-    classifyHealthByCounts(stateById.size, count('healthy'), count('ghost'), membership.acceptsWrites)
-  const forbiddenSteps: ForbiddenStep[] = []
-  let expectedFacts = facts
-  let verdict = diagnosis.verdict
-  for (const step of steps) {
-    const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
-    if (step.kind === 'dtr.storage' && !isAlreadyDone) {
-      for (const id of changes.idsCutOffFromStorage) stateById.set(id, 'healthy')
-      verdict = stateById.size === 0 ? verdict : currentVerdict()
-    }
-    // Replicas answer at different moments, so one that has just started may know of its health before the others do.
-    if (step.kind === 'dtr.start' && isAlreadyDone)
-      for (const id of listAwaitedReplicaIds(step).filter(id => stateById.get(id) === 'failed')) {
-        stateById.set(id, 'healthy')
-        verdict = currentVerdict()
-      }
-    const id = getReplicaIdOfStep(step)
-    const removedIds = step.kind === 'dtr.remove' ? listRemovedIds(step) : []
-    const removesHealthy = removedIds.some(removed => stateById.get(removed) === 'healthy')
-    const operation = getOperationOfStep(step, removesHealthy)
-    if (operation === undefined || isAlreadyDone) continue
-    // A recovery plan may include the install or join of a DTR replica that is already healthy. Ignore such a step.
-    if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
-    for (const removed of removedIds) stateById.delete(removed)
-    // DTR's `remove` demands that all the replicas which it does not name are healthy.
-    const leavesUnhealthyReplica = removedIds.length > 0 && count('healthy') < stateById.size
-    if (leavesUnhealthyReplica || !ALLOWED_OPERATIONS[verdict].includes(operation))
-      forbiddenSteps.push({ step, operation, verdict })
-    expectedFacts = factsAfterChecksPass(expectedFacts, step.goal)
-    if (id !== undefined) {
-      // An emergency repair drops all other replicas from DTR's database.
-      if (operation === 'emergency-repair') stateById.clear()
-      if (['emergency-repair', 'install', 'join', 'start'].includes(operation)) stateById.set(id, 'healthy')
-    }
-    // If the states of DTR's replicas are unknown, assume that starting a replica makes DTR healthy. The run verifies this
-    // later.
-    verdict = stateById.size === 0 && operation === 'start' ? 'healthy' : currentVerdict()
-    if (verdict === 'none') verdict = diagnosis.verdict
-  }
-  return forbiddenSteps
-}
-
-const OPERATION_BY_STEP_KIND: { readonly [kind: string]: Operation } = {
-  'dtr.install': 'install',
-  'dtr.start': 'start',
-  'dtr.login': 'start',
-  'dtr.repair': 'emergency-repair',
-  'dtr.join': 'join',
-  'dtr.destroy': 'destroy',
-  'dtr.upgrade': 'upgrade',
-  'dtr.reconfigure': 'reconfigure',
-  'dtr.migrate': 'reconfigure',
-}
-
-function getOperationOfStep({ kind }: Step, removesHealthy: boolean): Operation | undefined {
-  if (kind === 'dtr.remove') return removesHealthy ? 'remove-healthy' : 'remove-failed'
-  return OPERATION_BY_STEP_KIND[kind]
-}
-
-function getReplicaIdOfStep({ kind, goal }: Step): string | undefined {
-  if (kind === 'dtr.remove' || kind === 'dtr.login') return undefined
-  const expectedReplicasById = goal.find(check => isFact(check.fact, 'dtr.replica'))?.is
-  return isObject(expectedReplicasById) ? Object.keys(expectedReplicasById)[0] : undefined
-}
-
-/** Returns the replicas whose health reports a step waits for. */
-function listAwaitedReplicaIds({ goal }: Step): readonly string[] {
-  return goal
-    .filter(check => isFact(check.fact, 'dtr.cluster'))
-    .flatMap(check => Object.keys(objectOrEmpty(getProperty(check.is, 'members'))))
 }

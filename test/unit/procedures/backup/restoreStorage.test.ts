@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { checkRestoreStorage } from '../../../../src/procedures/restore/findings.ts'
+import { checkRestoreStorage } from '../../../../src/procedures/restore/storage.ts'
 import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { platform } from '../../products/ucp/topology.ts'
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { canaryScript } from '../../../../src/procedures/faults/canaries.ts'
+import { canaryScript } from '../../../../src/procedures/faults/canaryScript.ts'
 import { bench } from '../sh.ts'
 
 /** The real shell text, with a `curl` that answers as a registry of one image does. */

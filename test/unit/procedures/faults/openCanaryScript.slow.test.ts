@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { openCanaryScript } from '../../../../src/procedures/faults/canaries.ts'
+import { openCanaryScript } from '../../../../src/procedures/faults/canaryScript.ts'
 import { quote } from '../../../../src/plan/quote.ts'
 import { Members, missing } from '../../products/registry/real.ts'
 import { startTokenServer, type TokenServer } from '../../products/registry/tokenServer.ts'

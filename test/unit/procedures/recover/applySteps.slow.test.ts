@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { computeDtrChanges } from '../../../../src/procedures/apply/dtr/changes.ts'
-import { findForbiddenSteps } from '../../../../src/procedures/apply/dtr/membershipFindings.ts'
+import { findForbiddenSteps } from '../../../../src/procedures/apply/dtr/forbiddenSteps.ts'
 import { asDtrTopology } from '../../../../src/products/dtr/queries.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'

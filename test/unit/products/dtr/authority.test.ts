@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { dtrTrustsUcpCertificate } from '../../../../src/simulated/dtr/trust.ts'
 import { loginManagerFact } from '../../../../src/products/dtr/facts.ts'
-import { planCaRotation } from '../../../../src/procedures/apply/dtr/changes.ts'
+import { planCaRotation } from '../../../../src/procedures/apply/dtr/caRotation.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { queryUcpManagerUsedForDtrLogins, type DtrTopology } from '../../../../src/products/dtr/queries.ts'
 import { customCertificateQuery } from '../../../../src/products/ucp/customCertificate.ts'

@@ -1,0 +1,100 @@
+import { scriptOp } from '../../os/scriptCall.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import type { Check, FactRef, Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { storedImagesQuery } from '../../products/backupSets/facts.ts'
+import { MARK_IMAGES_PENDING, UNMARK_IMAGES_PENDING } from '../../products/backupSets/scripts.ts'
+import { listImageSampleQueries, listImageSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
+import { bucketImagesQuery } from '../../products/storage/facts.ts'
+import {
+  buildRestoreSnapshotStep,
+  buildSnapshotPendingCheck,
+  findSnapshotRestore,
+  imageRestoreDefaults,
+  restoreFolderOf,
+  type RestoreSource,
+} from './steps.ts'
+
+/** A snapshot replaces the whole storage of the open registry. So it is restored only where that storage is seen to be empty. */
+
+type SnapshotTarget =
+  /** 'begun': an earlier restore of this snapshot broke off, so the images in the storage are its own. */
+  | { readonly is: 'filled' | 'begun' }
+  /** The storage may be empty. The checks tell when the plan runs: by the storage itself, or by a member that serves by then. */
+  | { readonly is: 'storage' | 'member'; readonly isEmpty: Check; readonly isFilled: Check }
+
+function findImagesInStorageQuery(topology: Topology): FactRef | undefined {
+  return storedImagesQuery(topology) ?? bucketImagesQuery(topology)
+}
+
+function buildUnfinishedRestoreCheck({ registry }: Topology, source: RestoreSource): Check {
+  return buildSnapshotPendingCheck(registry?.hosts[0] ?? '', source)
+}
+
+export function listEmptyStorageQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
+  if (!topology.registry || source.set.images?.kind !== 'snapshot') return []
+  const askStorage = findImagesInStorageQuery(topology)
+  const askMembersForTags = listImageSampleQueriesOfAllHosts(topology)
+  const queries = [...askMembersForTags, buildUnfinishedRestoreCheck(topology, source)]
+  return askStorage ? [askStorage, ...queries] : queries
+}
+
+/** Looks into the storage itself, or else asks a member that serves. */
+export function inspectSnapshotTarget(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): SnapshotTarget {
+  if (checkHolds(buildUnfinishedRestoreCheck(topology, source), facts)) return { is: 'begun' }
+  const storage = findImagesInStorageQuery(topology)
+  const stored = storage && lookUpAnswer(storage, facts)
+  if (storage && stored === null)
+    return { is: 'storage', isEmpty: { ...storage, is: null }, isFilled: { ...storage, is: 'some' } }
+  if (stored !== undefined) return { is: 'filled' }
+  const [sample] = [...listImageSampleQueries(topology, facts), ...listImageSampleQueriesOfAllHosts(topology)]
+  if (!sample || lookUpAnswer(sample, facts)?.isWhole === false) return { is: 'filled' }
+  return {
+    is: 'member',
+    isEmpty: { ...sample, is: { tags: [], isWhole: true } },
+    isFilled: { ...sample, is: { isWhole: false } },
+  }
+}
+
+/**
+ * Builds the steps that restore a snapshot. The first looks again, because new hosts see the storage only once the plan has
+ * mounted it, and notes that the snapshot is due. The second runs only if that note exists.
+ */
+export function buildSnapshotSteps(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+  needs: readonly StepId[],
+): readonly Step[] {
+  const target = inspectSnapshotTarget(topology, facts, source)
+  const snapshot = findSnapshotRestore(topology)
+  if (target.is === 'filled' || !snapshot) return []
+  const isPending = buildUnfinishedRestoreCheck(topology, source)
+  const { host } = isPending
+  const folder = restoreFolderOf(source)
+  const unmark = { ...scriptOp(UNMARK_IMAGES_PENDING, 'runbook-restore-unwanted', [folder], 60), on: host }
+  const step = buildRestoreSnapshotStep(source, snapshot, needs)
+  const goal = [{ ...isPending, is: null }]
+  const restore: Step = { ...step, run: [...step.run, unmark], goal, withinSeconds: 10 }
+  if (!('isEmpty' in target)) return [restore]
+  const claim: Step = {
+    ...imageRestoreDefaults,
+    id: `restore.claim@${host}`,
+    kind: 'restore.claim',
+    title: `Check on ${host} that the storage has no images, which the snapshot would replace`,
+    host,
+    needs,
+    requires: [target.isEmpty],
+    onlyFor: [target.isFilled],
+    run: [scriptOp(MARK_IMAGES_PENDING, 'runbook-restore-wanted', [folder], 60)],
+    goal: [isPending],
+    withinSeconds: 10,
+    takes: { p50Seconds: 1, p90Seconds: 10 },
+  }
+  return [claim, { ...restore, needs: [claim.id] }]
+}
