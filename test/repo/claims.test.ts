@@ -24,7 +24,7 @@ it.each<[claim: string, pattern: RegExp, files: string[]]>([
   [
     'plans and drills pass one gate for unanswered queries',
     callOf('checkQueriesAnswered'),
-    ['drills/phasePlan.ts', 'workflow/observe/readHosts.ts'],
+    ['workflow/observe/readHosts.ts'],
   ],
   [
     '`status` and `recover` read one table of remedies',
@@ -67,11 +67,12 @@ describe('writes outside plans', () => {
   const sendsEffect =
     /\b(session|connection)\??\.(exec|write|take|batch|stream|attach)\b|\.to\(\w+\)\)\??\.(exec|write|take|batch|stream|attach)\b|\b(writeNote|streamRestic|callEngine)\(/
   const isEngine = (path: string): boolean => /^(hosts|run|simulator)\//.test(path)
-  // The demo and the change log wrap sessions, and `runningCommands.ts` only attaches to jobs that have begun.
+  // The demo and the change log wrap sessions, and the other two only attach to jobs that have begun.
   const startNothing = [
     'adapters/terminal/changeLog.ts',
     'cli/commands/demo.ts',
     'workflow/runs/runningCommands.ts',
+    'workflow/runs/settleSteps.ts',
   ]
 
   it('come from the known files', () => {

@@ -5,3 +5,5 @@ stacks:
   loose:  # ! RB1305 WHO has no value
     files: [files/loose.compose.yml]  # ! RB1304 a swarm ignores privileged
     secrets: { db: env:DB }  # ! RB1303 have no secret 'db'
+  open:
+    files: [files/open.compose.yml]  # ! RB1306 would publish 127.0.0.1:5432:5432 on every address
