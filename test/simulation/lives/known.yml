@@ -1440,3 +1440,6 @@ no empty UCP is installed into a half restored swarm while a manager is silent:
 a machine is watched although a killed repair has told only one host that it is given up:
   - 'swarm-ha: abandon m1 m6; next-run killed-in-stage 1 50; repair; power-on m1'
   - replace 137; stopReturned 0
+a repair waits for UCP on a manager that a killed one has just joined:
+  - 'dtr-ha: replace-disk m1; next-run killed-in-stage 1 100; follow-advice'
+  - converge 137 ucp.join@m1; converge 0; never repair 15

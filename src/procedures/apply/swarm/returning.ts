@@ -39,11 +39,14 @@ export function withSkipIfNodeReconnectsByItself(
     (is === 'waiting' || getHaltReason(facts, host) === 'pending') && getSwarmField(facts, host, 'nodeId')
   const mayBeMember = listed !== null && (isActiveNode(facts, host) || isReconnecting || engine === 'stopped')
   const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? engine === 'stopped' : mayBeMember
-  if (!hasWantedUcp || !mayBeDone) return step
-  const hosts = [...new Set([host, ...spec.managers])].sort()
   // Docker refuses to join a member again, so its step only waits.
-  const isOwnNode = !!listed && listed.id === getSwarmField(facts, host, 'nodeId')
-  const isOnlyWait = isJoinStep(step) && isOwnNode && listed.state !== 'ready'
-  const title = isOnlyWait ? `Wait for ${host} to reconnect to the swarm` : step.title
-  return { ...step, title, mayFollow: { checks: step.goal, hosts } }
+  const hasJoined = isJoinStep(step) && !!listed && listed.id === getSwarmField(facts, host, 'nodeId')
+  // UCP takes minutes to start on a node that an earlier run has just joined.
+  const awaitsUcp = hasJoined && ucpNode === null && !!lookUpAnswer(ucpNodeQuery(primaryManager), facts)
+  if (!(hasWantedUcp || awaitsUcp) || !mayBeDone) return step
+  const hosts = [...new Set([host, ...spec.managers])].sort()
+  const skippable = { ...step, mayFollow: { checks: step.goal, hosts } }
+  if (hasJoined && listed.state !== 'ready')
+    return { ...skippable, title: `Wait for ${host} to reconnect to the swarm` }
+  return awaitsUcp ? { ...skippable, title: `Wait for UCP to start on ${host}` } : skippable
 }
