@@ -158,6 +158,10 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     requires: listFormerStorageIsEmptyChecks(topology, source),
     run: [registryScriptOp(detachScript, 'unmount', [], { timeoutSeconds: 150 })],
     goal: [],
+    // What was restored into the old storage says nothing of the new one.
+    afterwards: [storedImagesQuery(topology, source.set.set, host) ?? []]
+      .flat()
+      .map(query => ({ ...query, is: null })),
     withinSeconds: 10,
     risk: 'interrupts',
     takes: { p50Seconds: 2, p90Seconds: 90 },

@@ -1443,3 +1443,6 @@ a machine is watched although a killed repair has told only one host that it is 
 a repair waits for UCP on a manager that a killed one has just joined:
   - 'dtr-ha: replace-disk m1; next-run killed-in-stage 1 100; follow-advice'
   - converge 137 ucp.join@m1; converge 0; never repair 15
+the plan of a switch of storage shows the restore, although the old storage had the same one:
+  - 'registry-ha: lose-storage; repair; set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice'
+  - restore 0 restore.images; restore 0 storage.leave restore.images
