@@ -52,7 +52,7 @@ export interface ClusterRecord {
   readonly former?: readonly FormerMachine[]
 }
 
-/** A host's copy of the record: null if it has none, or why it cannot be used. A wiped host has no say. */
+/** A host's copy of the record: null if it has none, or why it cannot be used. A wiped host has no say, nor has a worker that awaits its promotion. */
 type RecordCopy = ClusterRecord | null | 'wiped' | 'damaged' | 'from a later version'
 
 /** The copy on each host that has answered. */

@@ -1,5 +1,6 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { isWiped } from '../../diagnosis/contradictions.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import {
   type PlaybookVersion,
   findAgreedRecord,
@@ -14,6 +15,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStacksNeedingNewRelease } from '../../procedures/apply/stacks/rollout.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -36,10 +38,17 @@ export function getRecordOfLastApplyByHost(
 export function withWipedHostsMarked(copies: RecordCopies, topology: Topology, facts: Facts): RecordCopies {
   const recordByHost = new Map(copies)
   for (const [host, record] of recordByHost) {
-    const hasLostRecordWithItsDisk = record === null && isWiped(topology, facts, host)
-    if (hasLostRecordWithItsDisk) recordByHost.set(host, 'wiped')
+    const hasNoSay =
+      record === null && (isWiped(topology, facts, host) || awaitsPromotion(topology, facts, host))
+    if (hasNoSay) recordByHost.set(host, 'wiped')
   }
   return recordByHost
+}
+
+/** True for a worker that only an edit makes a keeper of the record. Like a new machine, it cannot have a copy yet. */
+function awaitsPromotion(topology: Topology, facts: Facts, host: HostName): boolean {
+  const withoutManagers = { ...topology, roles: { ...topology.roles, manager: [] } }
+  return diagnoseHost(facts, host).is === 'worker' && !listRecordHosts(withoutManagers).includes(host)
 }
 
 export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`

@@ -216,7 +216,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   if (repair?.verb === 'apply' && mustReviewFirst(repair.prune))
     return {
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
-      ...offerCommands([{ verb: 'plan', file, flags: { prune: repair.prune } }]),
+      ...offerCommands([{ verb: 'plan', file, flags: { without: diagnosis.silent, prune: repair.prune } }]),
     }
   // Hosts that were named with `--without` have been given up already.
   const hostsAtStake =
