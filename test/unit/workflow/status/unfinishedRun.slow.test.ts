@@ -94,9 +94,13 @@ it('advises a new plan for a reinstalled host, as resume does', async () => {
 })
 
 it('advises a new plan if a file has changed that the run has yet to send', async () => {
-  const { status, edit, id } = await interrupt()
+  const { site, status, edit, id } = await interrupt()
   edit('files/motd', /$/, 'more')
-  expect((await status()).next).toEqual([`runbook resume ${id} --replan`])
+  expect((await status()).next).toEqual([`runbook resume ${id} --edited`])
+  // These hosts keep no trace of the command, so a person has to say how it ended.
+  const { text } = await site.type(`runbook resume ${id} --edited --yes`)
+  const [assumed] = /runbook resume \S+ --edited --assume \S+/.exec(text) ?? expect.fail(text)
+  expect(await site.type(`${assumed} --yes`)).toMatchObject({ code: 0 })
 })
 
 it('leaves it to a person to break the lock of a run without any copy', async () => {
