@@ -1,6 +1,8 @@
 # Keeps all hosts but the members away from the TCP ports on which the units listen, by routing rules that drop the answers.
 # Unlike rules of a packet filter, these need only iproute2, and outlast a reload of the host's firewall.
 # Arguments: 'strict' to fail if clients may still get in, or ''; then the members' addresses or names.
+# Like each script in data.ts, it follows the lines that set name and units.
+# shellcheck disable=SC2154
 strict=$1; shift
 undo=@CLOSED_FILE@
 give_up() {
