@@ -1449,3 +1449,6 @@ the plan of a switch of storage shows the restore, although the old storage had 
 a dead manager is removed while an edit names a worker in its place:
   - 'swarm-ha: set swarm.workers ["w1","w2","m4"]; apply; set swarm.workers ["w1","w2"]; set swarm.managers ["m2","m4","m5"]; power-off m1; follow-advice'
   - recover swarm-manager-loss 0 swarm.strike
+a repair after a killed restore keeps the release of the backup:
+  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; backup create; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; lose-all-hosts; next-run killed 24 0; follow-advice'
+  - restore 137 restore.swarm@m3; converge 0 RB1280 swarm.join@m2

@@ -2,9 +2,6 @@
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file. It keeps the comments "cause" and "only in" above a fault (README.md).
 # The causes are model-labelled.
-# cause: A resumed restore deploys the playbook's release over the restored one, as its plan has said (RB1447).
-'only repairs: a repair changes the release of shop_web':
-  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; backup create; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; lose-all-hosts; next-run killed 24 0; follow-advice'
 'no wait in vain: repair waits five minutes or more and ends with 11':
   - 'swarm-ha: reboot m2; apply --prune; power-cut; follow-advice; set backup.maxAgeHours 720; next-run host-dies 0 2; set swarm.managers ["m2","m3","m4"]; follow-advice; set stacks {}; power-on m3; stop-engines; rollback; follow-advice; next-run second-operator 0 2; follow-advice; power-off m4; apply --prune; follow-advice; follow-advice; next-run fails 0 0; days-pass 40; set swarm.autolock true; follow-advice; successor m4 m6; stop w2 apt-daily-upgrade.timer; own-steps 3; next-run host-dies 19 6; days-pass 400; set swarm.managers ["m3","m4","m5"]; follow-advice; follow-advice; next-run ctrl-c 11 0; backup create; power-on m4; apply; replace-disk m5; power-off w2; set stacks {}; apply; follow-advice'
 'refusal: a permitted edit has to be taken back: status reports RB1423, and apply is refused with RB1423':
