@@ -14,10 +14,10 @@ import type { HostName } from '../plan/step.ts'
  */
 export type MemberState = 'up' | 'faulty' | 'stopped' | 'locked' | 'empty' | 'outdated' | 'silent' | 'unknown'
 
-/** What is known of a member beside its state. No move depends on it. */
+/** The details of a member that `status` shows beside its state. No move depends on them. */
 export interface MemberCondition {
   readonly version?: string | undefined
-  /** What is wrong with it, in an operator's words. A member that is up may have a reason too, such as a full disk. */
+  /** The member's fault, in an operator's words. A member that is up may have one too, such as a full disk. */
   readonly reason?: string | undefined
   /** True if the reason explains no other failure, as when all managers lack a leader. It is then not named as a cause. */
   readonly isMinor?: boolean

@@ -1,4 +1,4 @@
-// What the hosts have answered during one look of a `repair`. Its diagnosis, its forecasts and the plan of its stage share the answers.
+// The hosts' answers during one look of a `repair`. Its diagnosis, its forecasts and the plan of its stage share them.
 // The look ends before the hosts are locked, so that the lock and the steps ask anew.
 import type { LeaseStatus } from '../hosts/agent/lease.ts'
 import type { Exit } from '../plan/exit.ts'

@@ -158,7 +158,7 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     requires: listFormerStorageIsEmptyChecks(topology, source),
     run: [registryScriptOp(detachScript, 'unmount', [], { timeoutSeconds: 150 })],
     goal: [],
-    // What was restored into the old storage says nothing of the new one.
+    // A restore into the old storage says nothing of the new one.
     afterwards: [storedImagesQuery(topology, source.set.set, host) ?? []]
       .flat()
       .map(query => ({ ...query, is: null })),

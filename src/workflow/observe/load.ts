@@ -36,7 +36,7 @@ import { parseOnlyFlag } from './onlyFlag.ts'
 import { listStackScriptsToParse } from '../../steps/language/stackScripts.ts'
 import { moveSingleSteps } from '../../steps/once.ts'
 
-/** What a restore or a repair has chosen in place of the playbook's own backups. */
+/** The backups that a restore or a repair has chosen in place of the playbook's own. */
 export interface BackupChoice {
   /** The backup that a repair restores in place of the best one, because `--restore` names it alone. */
   readonly namedBackup?: string | undefined

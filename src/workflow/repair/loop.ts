@@ -131,7 +131,7 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
       if (consent.backupNames.length === 1) args = { ...args, namedBackup: consent.backupNames[0] }
       written = await loadValidPlaybook(args, io)
     }
-    // What an `apply` has left undone waits for the next one.
+    // The remaining steps of a closed `apply` wait for the next one.
     const mayHaveLeftovers = hasJustClosed && closed.origin.by !== undefined
     status = await pollStatusUntil(isSettled, SETTLE_MS, written, { memory, mayHaveLeftovers }, io)
     // A closed run may have given up hosts already.
