@@ -129,8 +129,10 @@ const isApplyOrConverge = (repair: Repair | undefined): boolean =>
 /** Returns a function that plans each repair once. It finds no work for `apply` while an edit waits, nor for a repair of what is well. */
 function createCachedRepairForecaster(context: AdviceContext) {
   const { isNothingInstalled, diagnosis } = context
-  const isHealthy = context.isHealthy && !context.mayHaveLeftovers
   const hasPendingEdit = diagnosis.edit !== undefined
+  // Without an edit, only the removal of a replaced machine sets the baseline apart. `apply` would find nothing to do.
+  const hasOnlyRemovalsLeft = !hasPendingEdit && diagnosis.hasDrift && context.drift.length === 0
+  const isHealthy = context.isHealthy && !context.mayHaveLeftovers && !hasOnlyRemovalsLeft
   const forecasts = new Map<string, Promise<RepairForecast>>()
   return (repair: Repair): Promise<RepairForecast> => {
     const wouldRollOutPendingEdit = repair.verb === 'apply' && hasPendingEdit && !isNothingInstalled

@@ -1452,3 +1452,6 @@ a dead manager is removed while an edit names a worker in its place:
 a repair after a killed restore keeps the release of the backup:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; backup create; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; lose-all-hosts; next-run killed 24 0; follow-advice'
   - restore 137 restore.swarm@m3; converge 0 RB1280 swarm.join@m2
+a repair deletes a replaced member's marker that it could not see before the storage was mounted:
+  - 'registry-ha: replace-disk r1; replace-disk r2; successor r3 r8'
+  - converge 0 registry.mount@r1; converge 0 registry.forget@r1
