@@ -43,7 +43,7 @@ export const volumesKind: Omit<Kind, 'base'> = {
     'stacks.store.variables.TAG': ['16', '17'],
     'stacks.store.variables.ORDERS_ON': [tieTo('w1'), tieTo('w2'), UNTIED, UNTIED],
     'stacks.store.variables.UPLOADS_ON': [tieTo('w2'), UNTIED],
-    'stacks.store.volumes.uploads.stop': [true, true, null],
+    'stacks.store.volumes.uploads.stop': [true, true, false],
   },
   rotated: [],
   drills: [],
