@@ -73,20 +73,23 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
       ? judgeRunThatHoldsHosts(loadRun(runsDir, id), context, io)
       : judgeRunFromHost(fromHost, context, io)
   }
-  const { state, mayBeClosed } = await judge().catch((error: unknown): Judged => {
+  const { state, mayBeClosed, isOldPlanUnwanted } = await judge().catch((error: unknown): Judged => {
     if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
     const unreadable = `${error.message}${error.help === undefined ? '' : `; ${error.help}`}`
     return { state: judgeRun({ unreadable }) }
   })
+  const manualWays = isOldPlanUnwanted
+    ? ` Run \`${formatCommand({ verb: 'repair', file: address.file })}\` when all its hosts are back.`
+    : describeManualWaysToEndRun(state, address)
   const report = {
     id,
     interrupted: state.is !== 'running',
     by: sanitizeOutput(`${holder.who}@${holder.from}`),
     since: sanitizeOutput(holder.since),
     state: state.is,
-    advice: sanitizeOutput(`State: ${state.why}.${describeManualWaysToEndRun(state, address)}`),
+    advice: sanitizeOutput(`State: ${state.why}.${manualWays}`),
   }
-  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeManualWaysToEndRun(state, address)}`
+  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : manualWays}`
   const command = adviseOnRun(state, address)
   const closing = {
     heading: `close run ${id}. Nothing is undone, and the rest of its plan does not run`,
@@ -101,7 +104,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
       ...(isGivenUp && { isRepair: true }),
     },
   ]
-  // The first sentence names `abandon` already, and a script that takes the first command must give up no run.
+  // A script that takes the first command must give up no run.
   if (state.is === 'waiting' && mayBeClosed !== undefined)
     advice.push({
       say: 'continue without the run',
@@ -117,6 +120,8 @@ interface Judged {
   readonly state: RunState
   /** True if `repair` closes the run, even if a person could finish it. Undefined if there is no journal to go by. */
   readonly mayBeClosed?: boolean
+  /** True for a run that waits for a host, and that a repair will replace when that host is back. */
+  readonly isOldPlanUnwanted?: boolean
 }
 
 /** The commands whose work a repair plans anew from what it sees. */
@@ -137,7 +142,7 @@ async function judgeRunThatHoldsHosts(run: StoredRun, context: RunContext, io: I
   const mayRunUnseen = listPossiblyStartedCommands(run).some(({ step }) =>
     context.diagnosis.silent.includes(step.host),
   )
-  if (state.is === 'waiting' && mayRunUnseen) return { state, mayBeClosed }
+  if (state.is === 'waiting' && mayRunUnseen) return { state, mayBeClosed, isOldPlanUnwanted }
   if (isOldPlanUnwanted) return giveUp('a repair plans anew, for the cluster as it is now')
   if (verb !== 'apply' || !wouldCarryEditIntoDamage(run, state, context)) return { state, mayBeClosed }
   if (await canRepairWithoutEdit(state, context))

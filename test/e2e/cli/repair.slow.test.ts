@@ -2,6 +2,7 @@ import { appendFileSync, chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { getRecordPath } from '../../../src/diagnosis/record.ts'
+import { Unreachable } from '../../../src/hosts/session.ts'
 import { changeStores, powerOff, powerOn, stopService } from '../../../src/simulated/faults/damage.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { editPlaybook, installForTest, type Operated } from './operated.ts'
@@ -13,6 +14,30 @@ function deleteRecord({ simulation, topology }: Operated): void {
 }
 
 const NO = 'no'
+
+it('advises no resume if a host has died during a repair', async () => {
+  let isDying = false
+  const site = await installForTest(
+    'swarm-ha',
+    '',
+    wrapSessions(session => ({
+      exec(line, options) {
+        if (!isDying) return session.exec(line, options)
+        powerOff(site.simulation, 'w1')
+        return Promise.reject(
+          new Unreachable('w1', 'lost', 'the connection to w1 was lost', 'check its power'),
+        )
+      },
+    })),
+  )
+  site.reinstall(['w1'])
+  isDying = true
+  expect((await site.type('runbook repair swarm-ha.yml --yes', NO)).code).toBe(17)
+  isDying = false
+  const { text } = await site.type('runbook status swarm-ha.yml')
+  expect(text).toContain('Run `runbook repair swarm-ha.yml` when all its hosts are back')
+  expect(text).not.toMatch(/resume|abandon/i)
+})
 
 it('gives up hosts only if they are named, and takes them back later, without the waiting upgrade', async () => {
   const site = await installForTest('dtr-ha')
