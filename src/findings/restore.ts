@@ -40,7 +40,7 @@ export const restoreDocs = {
   RB0534: {
     title: 'The backup cannot be restored while a swarm or UCP is running',
     severity: 'error',
-    why: 'Restoring a backup while a swarm is running would create a second, separate swarm. UCP also cannot be restored over an existing UCP installation.',
+    why: 'Restoring a backup while a swarm is running would create a second, separate swarm. UCP also cannot be restored over an existing UCP installation. A former manager that does not answer may still have the swarm, and counts until it leaves `hosts` or is listed in `absent.nodes`.',
     fix: '`runbook status FILE` says what is there, and how to repair it. It may have the only copy of what was written since the backup. To discard it, first check the backup with `runbook backup verify FILE`, then run `runbook reset FILE`.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },

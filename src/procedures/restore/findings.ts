@@ -1,12 +1,14 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { listSpareHosts } from '../../compile/usedHosts.ts'
+import { lacksManagerState, listKnownManagers } from '../../diagnosis/orphans.ts'
 import { diagnoseHost, getHaltReason, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import { findSwarmOutage } from '../apply/swarm/nodeFindings.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { FactRef, HostName } from '../../plan/step.ts'
+import type { FactRef, Host, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { type BackupSet, listManagersOfBackup } from '../../products/backupSets/backupSet.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
@@ -15,6 +17,7 @@ import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { listNodesThatMustLeaveLostSwarm } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived, mustRestoreVolumesIntoRunningSwarm } from './scope.ts'
 import { mayRestore, managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { listSilentHosts } from './silentHosts.ts'
 import { checkRaftLogIsNotPassedOver } from './raftLogFindings.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
@@ -37,7 +40,35 @@ export function checkSwarmRestore(
   const isOtherKind = backupSet.parts.includes('ucp') !== (topology.ucp !== undefined)
   return isOtherKind || doesRestoreKeepRunningCluster(topology, facts, backupSet)
     ? mismatches
-    : [...mismatches, ...checkRunningCluster(topology, backupSet, facts)]
+    : [
+        ...mismatches,
+        ...checkRunningCluster(topology, backupSet, facts),
+        ...checkSilentFormerManagers(topology, backupSet, facts),
+      ]
+}
+
+/** A manager that has lost its role in the playbook, but is still under `hosts`, has not been given up. */
+function checkSilentFormerManagers(
+  topology: Topology,
+  backupSet: BackupSet,
+  facts: Facts,
+): readonly Finding[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  if (!managers.every(host => lacksManagerState(topology, facts, host))) return []
+  const knownToNodes = [...managers, ...workers].flatMap(host => listKnownManagers(topology, facts, host))
+  const wasManager = (host: Host): boolean =>
+    knownToNodes.includes(host.name) ||
+    listManagersOfBackup(backupSet).some(one => one.name === host.name && one.address === host.address)
+  const silent = listSilentHosts(topology, facts)
+  const silentSpares = listSpareHosts(topology).filter(host => silent.includes(host))
+  const formerManagers = Object.values(topology.hosts).filter(
+    host => silentSpares.includes(host.name) && wasManager(host),
+  )
+  return formerManagers.map(({ name }) => {
+    const message = `${name} was a manager and does not answer, so it may have a newer state of the swarm than the backup`
+    const help = `bring ${name} back, and list it as a manager again. If it is gone for good, add it to \`absent.nodes\``
+    return createFinding('RB0534', ['hosts', name], message, help, name)
+  })
 }
 
 function doesRestoreKeepRunningCluster(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {

@@ -1434,6 +1434,15 @@ a repair does not load a service again that a killed restore has started:
 the plan of a second restore of a service shows its load:
   - 'database: set backup {"to":{"directory":"backups"},"keep":2}; set services.chrony.data {"dump":"dump","load":"load"}; apply; backup create; restore --service chrony; restore --service chrony'
   - restore 0 service.load; restore 0 service.load
+no new swarm is made while a manager that has only lost its role is silent:
+  - 'swarm-ha: replace-disk m1; replace-disk m2; power-off m3; set swarm.managers ["m1"]; follow-advice'
+  - status RB0534; never restore.newSwarm
+no backup replaces the swarm while a manager that has only lost its role is silent:
+  - 'volumes: replace-disk m1; replace-disk m3; power-off m2; set swarm.managers ["m3"]; follow-advice'
+  - status RB0534; never restore.swarm
+a swarm is restored once its silent manager is listed as absent:
+  - 'swarm-ha: replace-disk m1; replace-disk m2; replace-disk m3; power-off m3; set swarm.managers ["m1"]; follow-advice; set absent {"nodes":["m3"]}; follow-advice'
+  - status RB0534; restore 0 restore.newSwarm
 no empty UCP is installed into a half restored swarm while a manager is silent:
   - 'dtr-ha: replace-disk m1; replace-disk m2; replace-disk m3; next-run killed-in-stage 1 50; repair; power-off m2; follow-advice'
   - restore 137 restore.ucp; status RB1120; restore 0 restore.ucp; never ucp.install; never dtr-login-loss
