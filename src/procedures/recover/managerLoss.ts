@@ -8,6 +8,32 @@ import type { Recipe, ClusterSection } from './recipe.ts'
 import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 import type { GroupMember } from '../../diagnosis/nextMove.ts'
 import { readManagers } from '../../diagnosis/nodeGroups.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { isInKeepNodes, listSwarmManagersNotInPlaybook } from '../../diagnosis/nodesToRemove.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+
+/** Lists the lost hosts that still count toward the quorum, although the playbook gives them no place in the swarm. */
+function listLostUnlistedManagers(
+  topology: Topology,
+  facts: Facts,
+  lost: readonly HostName[],
+): readonly HostName[] {
+  const spec = getClusterSpec(topology)
+  if (!spec) return []
+  return listSwarmManagersNotInPlaybook(topology, facts)
+    .map(({ name }) => name)
+    .filter(host => lost.includes(host) && !spec.workers.includes(host) && !isInKeepNodes(spec, host))
+}
+
+function withUnlistedManagersAbsent(topology: Topology, facts: Facts, lost: readonly HostName[]): Topology {
+  const { nodes = [], replicas = [] } = topology.absent ?? {}
+  const managers = listLostUnlistedManagers(topology, facts, lost).filter(host => !nodes.includes(host))
+  return managers.length === 0
+    ? topology
+    : { ...topology, absent: { nodes: [...nodes, ...managers], replicas } }
+}
 
 function managerLossRecipe(section: ClusterSection): Recipe {
   const name = `${section}-manager-loss` as const
@@ -41,11 +67,14 @@ function managerLossRecipe(section: ClusterSection): Recipe {
           ? state !== 'locked' && state !== 'unknown' && !(isListed && state === 'up')
           : state === 'empty'
       if (readManagers(context).members.some(isLost)) return []
+      if (listLostUnlistedManagers(context.topology, context.facts, context.lost).length > 0) return []
       const outages = checkSwarmOutages(context.topology, context.facts)
       return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
     }),
     recoveryPerProduct: lostHosts => [
-      ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts),
+      ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts, (topology, facts) =>
+        withUnlistedManagersAbsent(topology, facts, lostHosts),
+      ),
       ...(isUcp ? [buildDtrLoginRecovery(lostHosts)] : []),
     ],
   })

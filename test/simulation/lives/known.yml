@@ -1455,6 +1455,9 @@ a repair waits for UCP on a manager that a killed one has just joined:
 the plan of a switch of storage shows the restore, although the old storage had the same one:
   - 'registry-ha: lose-storage; repair; set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice'
   - restore 0 restore.images; restore 0 storage.leave restore.images
+a dead manager that has left the list is removed while a volume's node is silent:
+  - 'volumes: set swarm.managers ["m1"]; power-off w1; power-off m2; follow-advice'
+  - recover swarm-manager-loss 0 swarm.demote
 a dead manager is removed while an edit names a worker in its place:
   - 'swarm-ha: set swarm.workers ["w1","w2","m4"]; apply; set swarm.workers ["w1","w2"]; set swarm.managers ["m2","m4","m5"]; power-off m1; follow-advice'
   - recover swarm-manager-loss 0 swarm.strike
