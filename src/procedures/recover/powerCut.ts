@@ -116,7 +116,14 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     ]
     // A minority has a quorum only if the missing replicas were never members. Its first answer tells.
     if (completeReplicas.length <= listListed(readReplicas(context)).length / 2) {
-      const started = planned.map(replica => ({
+      // A replica that was given up, and runs without answering, will not answer later either.
+      const givenUp = findRecord(context)?.givenUp ?? []
+      const dropped = completeReplicas.filter(
+        one => one.running && !pingOf(one) && givenUp.includes(one.host),
+      )
+      const mayAnswer = planned.filter(({ id }) => !dropped.some(one => one.id === id))
+      if (mayAnswer.length === 0) return starts
+      const started = mayAnswer.map(replica => ({
         ...dtrPingQuery(replica),
         fact: startedFact.name,
         is: { started: true },
