@@ -146,6 +146,8 @@ function configureBalancerStep(
     listBalancersThatOnlyNeedStart(context.topology, context.facts).includes(host)
   const hosts = startsEarlier ? [host] : listBackendHostsNotUp(runtime, context.facts, host, awaitedPools)
   const replaced = findRunningProgramToReplace(spec, context.facts, host)
+  const keepsDownServers = awaitedPools.flatMap(pool => pool.servers).length < servers.length
+  const firstChecks = keepsDownServers ? [awaitFirstChecksOp] : []
   return {
     ...stepDefaults,
     id: `loadBalancer.configure@${host}`,
@@ -157,7 +159,9 @@ function configureBalancerStep(
     run: [
       ...(runtime ? undrainBeforeFormerServersLeaveOps(runtime, context, host) : []),
       ...activateConfigOps(rendering, undefined, replaced),
-      ...(runtime ? [runtime.setState('ready', servers), { await: up, withinSeconds: 120 }] : []),
+      ...(runtime
+        ? [runtime.setState('ready', servers), ...firstChecks, { await: up, withinSeconds: 120 }]
+        : []),
     ],
     goal: [
       ...configLoadedChecks(host, rendering),
