@@ -2,6 +2,7 @@ import { embedScript } from '../../embed/script.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { registryMemberQuery } from './facts.ts'
@@ -130,14 +131,19 @@ export function checkUntaggedDeletion(topology: Topology, facts: Facts): readonl
   return [createFinding('RB1067', ['registry'], message, help)]
 }
 
-/** True if no member has this playbook's registry, and no other registry serves there. */
-function isRegistryRemoved(topology: Topology, facts: Facts): boolean {
+/** Lists the members that lack this playbook's registry, and on which no other registry serves. They may have its package. */
+export function listMembersNotSetUp(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
-  return !!registry?.hosts.every(
+  if (!registry) return []
+  return registry.hosts.filter(
     host =>
       lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts) === false &&
       lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves !== true,
   )
+}
+
+function isRegistryRemoved(topology: Topology, facts: Facts): boolean {
+  return listMembersNotSetUp(topology, facts).length === topology.registry?.hosts.length
 }
 
 /** Says what a garbage collection would delete now, or that this is unknown. */
@@ -152,8 +158,9 @@ export function reportGarbage(topology: Topology, facts: Facts, untagged: boolea
       return { ...place, code: 'RB1064', severity: 'error', message, help }
     }
     const { registry } = topology
+    const notSetUp = listMembersNotSetUp(topology, facts)
     const wiped = registry?.hosts.find(
-      host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
+      host => notSetUp.includes(host) || lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
     )
     if (wiped !== undefined) {
       const message = `${wiped} has no registry, so the run will fail before it changes anything`

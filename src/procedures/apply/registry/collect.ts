@@ -7,10 +7,12 @@ import type { BalancerOps } from '../../../products/balancer/rolling.ts'
 import { buildRegistryConfigFile } from '../../../products/registry/config.ts'
 import { buildRestartFinishedCheck } from '../../../products/registry/desiredState.ts'
 import { registryMemberQuery } from '../../../products/registry/facts.ts'
+import { hasPlaybookRegistryQuery } from '../../../products/registry/formerMembers.ts'
 import {
   collectInContainerScript,
   collectScript,
   DELETE_UNTAGGED,
+  listMembersNotSetUp,
 } from '../../../products/registry/garbage.ts'
 import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
 import {
@@ -45,10 +47,15 @@ export function planGarbageCollection(context: Context, untagged: boolean): read
   const members = listMembersInClosingOrder(context, registry)
   // The collection cannot get past a member without a registry, so none is restarted for it.
   const areInstalled = registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: {} }))
+  // A restart of a member that has only the package would serve clients with the package's unit, which lacks the secret.
+  const areSetUp = listMembersNotSetUp(context.topology, context.facts).map(host => ({
+    ...hasPlaybookRegistryQuery(context.topology, host),
+    is: true,
+  }))
   return chainSteps(context.after, [
     ...members.map(({ host }) => {
       const step = refusePushesStep(context, registry, host)
-      return { ...step, requires: [...areInstalled, ...step.requires] }
+      return { ...step, requires: [...areInstalled, ...areSetUp, ...step.requires] }
     }),
     collectGarbageStep(context, registry, first, untagged),
     ...buildReenablePushesSteps(context, registry, []),
