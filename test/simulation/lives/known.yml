@@ -1467,3 +1467,12 @@ a repair after a killed restore keeps the release of the backup:
 a repair deletes a replaced member's marker that it could not see before the storage was mounted:
   - 'registry-ha: replace-disk r1; replace-disk r2; successor r3 r8'
   - converge 0 registry.mount@r1; converge 0 registry.forget@r1
+a repair does not wait for a replica that was given up and does not answer:
+  - 'dtr-ha: power-off d3; replace-disk d1; follow-advice; stop-engines; wipe-replica d1; successor d2 d6'
+  - converge 0 docker.engine@m1; dtr-majority-loss 0 dtr.repair@d3; never repair 15
+the stage after a reload of HAProxy does not take a dead manager for up:
+  - 'dtr-ha: power-off m2; drain-by-hand d2; successor w2 w6; lose-storage; follow-advice'
+  - recover lb-loss 0 loadBalancer.configure@lb1; converge 0 ucp.join@w6; never converge loadBalancer.configure@lb1
+collect starts no member whose setup has failed:
+  - 'registry-ha: storage-full; replace-disk r2; follow-advice; repair-storage; collect'
+  - collect 15 RB1064; never registry.close@r2
