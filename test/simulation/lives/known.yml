@@ -1476,3 +1476,6 @@ the stage after a reload of HAProxy does not take a dead manager for up:
 collect starts no member whose setup has failed:
   - 'registry-ha: storage-full; replace-disk r2; follow-advice; repair-storage; collect'
   - collect 15 RB1064; never registry.close@r2
+a repair reads who was given up although no replica's engine is stopped:
+  - 'dtr-ha: power-off d3; replace-disk d1; follow-advice; stop-engines; replace-disk d1; successor d2 d6'
+  - dtr-majority-loss 0 dtr.repair@d3; never repair 15

@@ -55,8 +55,12 @@ function listQueriesWhetherStoppedReplicasAreMembers(
   const hasStoppedReplica = replicas.some(replica => getReplicaRunState(replica, facts) === 'stopped')
   const canDtrListMembers = replicas.some(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database)
   const isMembershipUnclear = hasStoppedEngine || (hasStoppedReplica && !canDtrListMembers)
-  if (!isMembershipUnclear) return []
-  const lastDatabaseWriteTimes = replicas.map(lastWriteQuery)
+  const hasMuteReplica = replicas.some(
+    replica =>
+      getReplicaRunState(replica, facts) === 'running' && !lookUpAnswer(dtrPingQuery(replica), facts),
+  )
+  if (!isMembershipUnclear && !hasMuteReplica) return []
+  const lastDatabaseWriteTimes = isMembershipUnclear ? replicas.map(lastWriteQuery) : []
   const membersRecordedOnManagers = canDtrListMembers ? [] : listRecordQueries(topology.name, ucp.managers)
   return [...lastDatabaseWriteTimes, ...membersRecordedOnManagers]
 }
