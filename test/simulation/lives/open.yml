@@ -14,3 +14,6 @@
 # cause: The repair notes a given-up machine between two runs of the other operator's `apply`, which the judge takes for one run.
 'one at a time: two runs change the hosts at the same time':
   - 'swarm-ha: successor w2 w6; stop-engines; next-run second-operator 0 0; repair'
+# cause: The managers' records differ after an apply without --prune, so m6 is not known as a successor. `status` advises `absent`, which the operator never writes.
+'refusal: a permitted edit has to be taken back: status reports RB0827 and RB1443, and restore is refused with RB0824':
+  - 'volumes: set swarm.managers ["m1"]; set swarm.workers ["w2","w3"]; apply; set swarm.managers ["m1","m2","m3"]; replace-disk w2; successor m3 m6; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
