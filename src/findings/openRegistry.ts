@@ -63,7 +63,7 @@ export const openRegistryDocs = {
     blocks: ['apply'],
     means: 'endsWithApply',
     title: 'The registry still runs on a host that was removed from the playbook',
-    why: 'A former member keeps its old users, and can still write to the shared storage. `apply` stops its registry, but only while the host is listed under `hosts` and answers. If nothing shows that it still serves, this is a warning.',
+    why: 'A former member keeps its old users, and can still write to the shared storage. `apply` stops its registry, but only while the host is listed under `hosts` and answers. If nothing shows that it still serves, this is a warning. So it is for a member that was given up and now serves alone; `repair` stops that one after the `apply`.',
     fix: 'Keep the host under `hosts` for one `runbook apply FILE`, which stops its registry. If the machine is gone, delete its marker, as the message names it.',
     acceptable: true,
   },

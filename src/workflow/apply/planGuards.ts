@@ -63,7 +63,7 @@ export async function requireGuardsStillAgree(
   read: Pick<Observation, 'plan' | 'facts' | 'unanswered'>,
 ): Promise<void> {
   const { playbook, command } = request
-  const { plan, refs, unreachable, findingFacts = [], knownLoss } = hosts.observation
+  const { plan, refs, unreachable, findingFacts = [], knownLoss, record } = hosts.observation
   // The answers that only the guards have asked for are kept, so that a healthy cluster needs no further round trip.
   const rereadKeys = new Set(refs.map(factKey))
   const kept = [...findingFacts, ...(knownLoss?.facts ?? [])].filter(([key]) => !rereadKeys.has(key))
@@ -73,6 +73,7 @@ export async function requireGuardsStillAgree(
     facts,
     refs,
     unreachable,
+    record,
     findings: collectFindings(playbook.topology, command.products, facts),
   }
   const without = plan.without?.hosts ?? []

@@ -1,3 +1,4 @@
+import type { ClusterRecord } from '../../diagnosis/record.ts'
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import {
   compileSteps,
@@ -42,6 +43,8 @@ export interface Observation {
   /** The data that is missing on the hosts, if the backup store has it or could not be read. */
   readonly losses?: readonly DataLossReport[]
   readonly knownLoss?: KnownImageLoss
+  /** The hosts' record of the cluster. The guards keep it when they run again under the lock. */
+  readonly record?: ClusterRecord | undefined
 }
 
 /**

@@ -6,6 +6,7 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findAgreedRecord, listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
+import { tolerateReturnedMembers } from '../../diagnosis/returnedMember.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
@@ -216,6 +217,7 @@ export async function guardPlan(
   // Without a record of what was applied, a repair has only the playbook to go by, and would carry out its edits.
   const recordCopies = getRecordOfLastApplyByHost(playbook, observation)
   const lacksRecord = recordCopies.size > 0 && !findAgreedRecord(recordCopies)
+  const record = observation.record ?? findAgreedRecord(recordCopies)
   const mayCarryOutEdits = purpose === 'apply' || (purpose === 'converge' && lacksRecord)
   const ruled = addPlaybookFindings(safe, playbook, secret)
   const guarded = {
@@ -244,7 +246,7 @@ export async function guardPlan(
     ...checkQueriesAnswered(topology, checked, unanswered),
     ...givenUpVolumes,
     ...(purpose === 'recover' ? warnOfReplacedMembers(playbook, observation) : []),
-    ...checked.findings,
+    ...tolerateReturnedMembers(checked.findings, { topology, facts: checked.facts }, record, io.clock.now()),
     ...emptyVolumeHosts,
     ...checkRecord(playbook, observation, purpose === 'apply'),
   ].map(finding =>
@@ -255,7 +257,7 @@ export async function guardPlan(
   const rated = topology.toleratesRisks
     ? withRisksThatBlock(WORK_OF_PURPOSE[purpose] ?? [], findings.map(tolerateRisk))
     : findings
-  return { ...checked, findings: rated, unanswered }
+  return { ...checked, findings: rated, unanswered, record }
 }
 
 async function collectHostKeys(

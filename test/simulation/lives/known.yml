@@ -1479,3 +1479,6 @@ collect starts no member whose setup has failed:
 a repair reads who was given up although no replica's engine is stopped:
   - 'dtr-ha: power-off d3; replace-disk d1; follow-advice; stop-engines; replace-disk d1; successor d2 d6'
   - dtr-majority-loss 0 dtr.repair@d3; never repair 15
+an apply is not refused for a given-up member that is back and serves alone:
+  - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; abandon r3 r8; follow-advice; power-on r3; stop r1 docker-registry'
+  - apply 0 RB1054; stopReturned 0
