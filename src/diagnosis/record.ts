@@ -14,7 +14,7 @@ import type { Topology } from '../playbook/topology.ts'
 import { getEffects } from '../products/stepEffects.ts'
 import { type FormerMachine, hasSameAddress, isSameMachine, isWatched } from './machines.ts'
 import type { Machine } from '../plan/machine.ts'
-import { cacheByPair } from '../plan/cached.ts'
+import { cacheByPair, cacheByText } from '../plan/cached.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 
 /** Version 0.4.0 wrote format 1, with all keys. It would repair without the keys that format 2 omits. */
@@ -84,12 +84,15 @@ function parseRecord(text: string): RecordCopy {
   return record && digest(record) === sha256 ? record : 'damaged'
 }
 
+/** The hosts' copies are mostly the same text, and then become the same object. */
+const parseCopy = cacheByText(parseRecord)
+
 export function readRecordCopies(cluster: string, hosts: readonly HostName[], facts: Facts): RecordCopies {
   const copies = new Map<HostName, RecordCopy>()
   for (const query of listRecordQueries(cluster, hosts)) {
     const file = lookUpAnswer(query, facts)
     if (file === undefined) continue
-    copies.set(query.host, file === null ? null : parseRecord(file.text))
+    copies.set(query.host, file === null ? null : parseCopy(file.text))
   }
   return copies
 }
@@ -125,9 +128,10 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   const holders = [...copies.keys()].filter(host => isUsableCopy(copies.get(host)))
   const records = listUsableCopies(copies).sort((a, b) => b.revision - a.revision)
   const isAgreed = (record: ClusterRecord, pick: (one: ClusterRecord) => unknown, voterCount: number) => {
-    const value = canonicalJson(pick(record))
+    const agrees = (other: ClusterRecord): boolean =>
+      other === record || canonicalJson(pick(other)) === canonicalJson(pick(record))
     const notOlder = records.filter(({ revision }) => revision >= record.revision)
-    return notOlder.filter(other => canonicalJson(pick(other)) === value).length >= Math.min(2, voterCount)
+    return notOlder.filter(agrees).length >= Math.min(2, voterCount)
   }
   const listGivenUp = ({ givenUp = [] }: ClusterRecord) => givenUp
   const countHoldersLeft = (record: ClusterRecord): number =>

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { getOrCompute } from './cached.ts'
 import type { Digest, Json, Plan } from './step.ts'
 
@@ -45,7 +45,7 @@ export function digest(value: Json | object): Digest {
 }
 
 export function sha256Hex(data: string | Buffer): string {
-  return createHash('sha256').update(data).digest('hex')
+  return hash('sha256', data)
 }
 
 const planDigestCache = new WeakMap<Plan, Digest>()

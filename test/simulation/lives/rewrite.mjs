@@ -9,10 +9,7 @@ const cachedFunctions = {
     listRequiredFacts: ['byArguments', 'value', 'identity', 'identity', 'facts'],
   },
   'src/diagnosis/dtrMembers.ts': { readDtrMembership: ['whileFactsLast', 1] },
-  'src/diagnosis/record.ts': {
-    parseRecord: ['byText'],
-    withoutObsoleteSettings: ['byArguments', 'identity'],
-  },
+  'src/diagnosis/record.ts': { withoutObsoleteSettings: ['byArguments', 'identity'] },
   'src/playbook/resolveStacks.ts': { listNamedPaths: ['byArguments', 'value', 'value'] },
   'src/products/balancer/haproxyConfig.ts': {
     renderHaproxyConfig: ['byArguments', 'value', 'value', 'value'],
