@@ -158,8 +158,8 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     requires: listFormerStorageIsEmptyChecks(topology, source),
     run: [registryScriptOp(detachScript, 'unmount', [], { timeoutSeconds: 150 })],
     goal: [],
-    // A restore into the old storage says nothing of the new one.
-    afterwards: [storedImagesQuery(topology, source.set.set, host) ?? []]
+    // Nothing is mounted then, and a restore into the old storage says nothing of the new one.
+    afterwards: [sharedMountQuery(host), storedImagesQuery(topology, source.set.set, host) ?? []]
       .flat()
       .map(query => ({ ...query, is: null })),
     withinSeconds: 10,

@@ -22,6 +22,7 @@ import {
 import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
+import { recordFormerStorage, spreadFormerStorageNote } from '../observe/formerStorageNote.ts'
 import { isImageLossRecordedOnSomeHost, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
 import { createRemedyConsultant } from '../status/consult.ts'
 import { readVerdictAfterRun } from '../status/verdictAfterRun.ts'
@@ -134,6 +135,10 @@ async function recordKnownImageLossOnHosts({ request, hosts, report, io }: Plann
   const changesNothing = countPendingSteps(report) === 0
   if (changesNothing && isImageLossRecordedOnSomeHost(topology, registryImageLoss)) return
   await recordImageLossUnlessOutdated(topology, registryImageLoss, hosts, io)
+  if (changesNothing) return
+  if (!registryImageLoss.loss) await spreadFormerStorageNote(topology, registryImageLoss.facts, hosts, io)
+  // A restore may be interrupted, and other stages may then finish its work.
+  await recordFormerStorage(topology, request.command.storageOfBackup, hosts, io)
 }
 
 /** Returns the final exit code. An interrupted run keeps its own. */

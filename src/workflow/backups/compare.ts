@@ -2,10 +2,9 @@ import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { isAccepted } from '../../compile/accept.ts'
+import { recordFormerStorage } from '../observe/formerStorageNote.ts'
 import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
-import type { Topology } from '../../playbook/topology.ts'
-import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import {
   accessRegistryMember,
   findStorageArgs,
@@ -41,7 +40,6 @@ import { isMarked } from '../../diagnosis/soundBackups.ts'
 const LIST_ATTEMPTS = 4
 const LIST_RETRY_MS = 5_000
 const MAX_NAMED_TAGS = 200
-const STORAGE_SWITCH_WITHOUT_IMAGES = 'RB1057'
 
 /** The backup set to compare with. It has no `tags` if it was made without an inventory. */
 interface Expectation {
@@ -120,8 +118,9 @@ async function requireAllTagsAndSummarize(
 ): Promise<string> {
   const { file, topology } = playbook
   const expected = await readBackupToCompareWith(playbook, restoredBackup, io)
+  // Hosts that were silent when the restore began may answer now.
   if (restoredBackup !== undefined)
-    await recordThatOldStorageMayHoldMissingImages(topology, expected.set, connection, io)
+    await recordFormerStorage(topology, expected.set?.registry?.storage, connection, io)
   const createUncheckedError = (reason: string) =>
     new CommandError(
       'failed',
@@ -200,21 +199,6 @@ async function requireAllTagsAndSummarize(
     sanitizeOutput(adviseOnLostTags(backupSet, restoredBackup !== undefined, file)) +
       `\nnext: ${formatCommand({ verb: 'status', file })}`,
   )
-}
-
-/** Notes on the hosts that a backup set was restored into another storage than its own, so that `status` looks for that one. */
-async function recordThatOldStorageMayHoldMissingImages(
-  topology: Topology,
-  backupSet: BackupSet | undefined,
-  connection: Connection,
-  io: Io,
-): Promise<void> {
-  const formerStorage = backupSet?.registry?.storage
-  const hasStorageChanged = formerStorage !== undefined && formerStorage !== nameStorage(topology.storage)
-  if (!hasStorageChanged || isAccepted(topology, STORAGE_SWITCH_WITHOUT_IMAGES)) return
-  const { facts, loss } = await readRecordedImageLoss(topology, connection)
-  const withHintWhereImagesMayBe = { loss, formerStorage }
-  await writeImageLossRecord(topology, facts, withHintWhereImagesMayBe, connection, io)
 }
 
 function describeMovedTags({ moved }: Comparison): readonly string[] {

@@ -21,6 +21,8 @@ export interface Command {
   readonly alsoNeeded?: unknown
   /** Lists the data of a restore's backup set that a topology has a place for. */
   readonly listRestorable?: (topology: Topology) => readonly string[]
+  /** The registry's storage in the backup of a whole restore. */
+  readonly storageOfBackup?: string | undefined
   /** Tells whether a stopped cluster gets a plan that only starts it. The command is then planned again. */
   readonly startsCluster?: (planned: Planned) => boolean
   /** True for a stage of a repair, which is refused if it would change a healthy member. */

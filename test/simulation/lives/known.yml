@@ -1452,6 +1452,15 @@ a machine is watched although a killed repair has told only one host that it is 
 a repair waits for UCP on a manager that a killed one has just joined:
   - 'dtr-ha: replace-disk m1; next-run killed-in-stage 1 100; follow-advice'
   - converge 137 ucp.join@m1; converge 0; never repair 15
+a former storage is looked for although the restore into the new one was interrupted:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; power-off r3; power-off r1; storage-down; next-run ctrl-c 5 0; follow-advice; power-on r1; power-on r3; follow-advice; repair-storage'
+  - restore 130 restore.images; status 18 RB0560
+a second restore into a new storage shows that it mounts again:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; power-off r3; power-off r1; storage-down; next-run ctrl-c 4 0; follow-advice'
+  - restore 130 registry.mount; restore 0 storage.leave registry.mount
+a former storage is still looked for when every member has had a new disk:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice; replace-disk r1; replace-disk r2; follow-advice; replace-disk r3; follow-advice; repair-storage'
+  - converge 0 registry.install@r3; status 18 RB0560
 the plan of a switch of storage shows the restore, although the old storage had the same one:
   - 'registry-ha: lose-storage; repair; set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice'
   - restore 0 restore.images; restore 0 storage.leave restore.images
