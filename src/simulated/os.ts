@@ -8,6 +8,7 @@ import type { Simulation, Simulator } from '../simulator/simulation.ts'
 import { simulateEngineStop } from './state/docker.ts'
 import { hostUnixTime } from './state/dtr.ts'
 import { getIpAddress } from './state/addresses.ts'
+import { findCopyOfRunningRegistry } from './state/registry.ts'
 
 export const osSimulator: Simulator = (line, host, simulation, within) => {
   const [program, ...args] = line.argv
@@ -98,7 +99,7 @@ function formatMachineQueryOutput(os: OsState): string {
 
 function simulateStat(simulation: Simulation, host: string, path: string): Exit {
   const files = simulation.hosts[host]?.files ?? {}
-  const file = files[path]
+  const file = files[path] ?? findCopyOfRunningRegistry(simulation, host, path)
   if (file) return exit(0, `regular file|${Number(file.mode)}\n${sha256Hex(file.content)}  -\n`)
   const folder = `${path.replace(/\/$/, '')}/`
   if (files[folder]) return exit(0, `directory|${Number(files[folder].mode)}\n`)

@@ -1,5 +1,5 @@
 import { getOsState } from '../../os/bareHost.ts'
-import { managedFiles, registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
+import { loadedCopyPath, managedFiles, registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { buildAwsS3Endpoint } from '../../products/storage/awsRegions.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
@@ -23,6 +23,14 @@ export function getFilesLoadedByRegistry(simulation: Simulation, host: string): 
   const loaded = simulatedHost.state['registry'] as LoadedFiles | undefined
   const runsInContainer = loaded?.[registryPaths.image] !== undefined
   return runsInContainer && !isEngineUp(simulation, host) ? undefined : loaded
+}
+
+/** The unit copies the registry's files at each start, and systemd deletes the copies when it stops. */
+export function findCopyOfRunningRegistry(simulation: Simulation, host: string, path: string) {
+  if (!path.startsWith(registryPaths.running)) return undefined
+  const loaded = Object.entries(getFilesLoadedByRegistry(simulation, host) ?? {})
+  const [, content] = loaded.find(([original]) => loadedCopyPath(original) === path) ?? []
+  return content === undefined ? undefined : { content, mode: '0400' }
 }
 
 export function getLoadedRegistryConfig(simulation: Simulation, host: string): string | undefined {

@@ -831,6 +831,9 @@ a whole restore takes a volume from a later set that is marked for another:
 a backup does not take the place of a wiped export that got new images:
   - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; lose-storage; days-pass 1; lose-all-hosts'
   - status RB1057; person edits; never RB0552 registry.member
+a reset stops a member whose unit was deleted:
+  - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; reset'
+  - reset 0 registry.remove@r2
 a former member is pruned although its unit was deleted:
   - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; set registry.hosts ["r1","r3"]; apply; apply --prune'
   - apply 0 registry.remove@r2
