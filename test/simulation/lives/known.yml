@@ -264,6 +264,9 @@ an interrupted start is planned anew after a manager was rebuilt:
 no emergency repair is advised beside replicas that have left the playbook:
   - 'dtr-ha: without-record; power-off d2; follow-advice; set dtr.replicas [{"host":"d2"},{"host":"d4"},{"host":"d5"}]'
   - status RB0893; never next:recover:dtr-majority-loss
+a stopped worker does not block the restore of DTR onto a successor:
+  - 'dtr-ha: wipe-replica d1; wipe-replica d2; successor d3 d6; stop w1 docker'
+  - restore 0 docker.engine@w1 restore.dtr; never RB0893
 DTR is found again when its last listed replica is lost:
   - 'dtr-ha: without-record; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; next-run killed 1 0; apply --prune; replace-disk d3'
   - status RB0888; person edits; dtr.join@d3; never dtr.install; never restore.dtr

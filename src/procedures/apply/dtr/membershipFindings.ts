@@ -96,7 +96,10 @@ function checkUnknownMembers(observed: ObservedDtr): readonly Finding[] {
     findings.push(createFinding('RB0893', path, message, help))
   }
   const stoppedEngineHosts = hostsWithStoppedEngine(observed, facts)
-  if (allowsRemovingMembers(topology) && stoppedEngineHosts.length > 0) {
+  // A registry that is gone from every disk has no members, and its restore starts the engines.
+  const mayExist =
+    installed.length > 0 || stoppedEngineHosts.some(host => mayHaveReplicaOnStoppedEngine(facts, host))
+  if (allowsRemovingMembers(topology) && stoppedEngineHosts.length > 0 && mayExist) {
     const message = `the registry does not say who its members are, and any of them may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
     const help = '`runbook apply FILE` first starts the engines, then plans again'
     findings.push(createFinding('RB0893', path, message, help))
