@@ -1,5 +1,6 @@
 // Decides which volumes a restore brings back, and onto which nodes.
-import { diagnoseHost, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
+import { listSpareHosts } from '../../compile/usedHosts.ts'
+import { diagnoseHost, hasManagerState, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import {
   CLOCK_SKEW_SECONDS,
   isOriginalCopyOrRestoredSince,
@@ -194,9 +195,15 @@ function findHostWithUnreadableCopy(
   eligibleHosts: readonly HostName[],
 ): HostName | undefined {
   const isNewMachine = (host: HostName) => diagnoseHost(facts, host).is === 'empty'
-  const mayHaveMovedTo = isSwarmLost(topology, facts) ? eligibleHosts.filter(host => !isNewMachine(host)) : []
+  const hasNoSwarm = isSwarmLost(topology, facts)
+  // A worker that has left the playbook's lists keeps its data, and only the lost swarm knew what that is.
+  const spares = hasNoSwarm ? listSpareHosts(topology) : []
+  const formerWorkers = spares.filter(host => !hasManagerState(facts, host))
+  const possibleHosts = hasNoSwarm ? [...eligibleHosts, ...formerWorkers] : []
+  const mayHaveMovedTo = possibleHosts.filter(host => !isNewMachine(host))
+  const askedHosts = [...topology.docker.hosts, ...spares]
   const answeringHosts = listAnsweringHosts(facts)
-  const answersOverSsh = (host: HostName) => topology.docker.hosts.includes(host) && answeringHosts.has(host)
+  const answersOverSsh = (host: HostName) => askedHosts.includes(host) && answeringHosts.has(host)
   const mayStillHaveVolume = [hostAtBackupTime, ...mayHaveMovedTo].filter(answersOverSsh)
   return mayStillHaveVolume.find(host => isEngineSilentOnVolume(topology, facts, located, host))
 }

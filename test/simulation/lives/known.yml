@@ -1077,6 +1077,12 @@ a restore of a volume is abandoned once a later one has brought the volume back:
 a swarm is not restored without the newer data of a worker that has left the playbook:
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; set swarm.workers ["w2","w3"]; set swarm.nodes {}; replace-disk m1'
   - status RB1446; restore 0 restore.swarm@m1; never volume.restore@w2:store_orders
+a swarm is not restored while a stopped worker that has left the playbook hides its volume:
+  - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; apply; stop w1 docker; replace-disk m1; replace-disk m2; replace-disk m3; set swarm.workers ["w2","w3"]'
+  - status RB1446; restore 0 restore.swarm; never volume.restore@w2:store_orders
+a swarm is not restored while a stopped worker that has left the playbook hides a volume that has moved:
+  - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w1","w2","w3"]; apply; backup create; restore --volume store_uploads --to w3; stop w3 docker; replace-disk m1; replace-disk m2; replace-disk m3; set swarm.workers ["w1","w2"]'
+  - status RB1446; restore 0 volume.restore@w3:store_uploads
 a swarm is not restored while a stopped worker may have a volume that has moved:
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; set swarm.workers ["w1","w2","w3"]; apply; restore --volume store_uploads --to w3; stop w3 docker; replace-disk w2; replace-disk m1'
   - recover power-cut 0 docker.engine; restore 0 volume.restore@w3:store_uploads
