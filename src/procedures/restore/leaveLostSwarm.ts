@@ -18,6 +18,16 @@ import { isIpAddress } from '../../plan/ip.ts'
 export function isWorkerOfBackedUpManager(
   topology: Topology,
   host: HostName,
+  backupSet: BackupSet,
+  facts: Facts,
+): boolean {
+  return diagnoseHost(facts, host).is === 'worker' && followsBackedUpManager(topology, host, backupSet, facts)
+}
+
+/** True also for a node that waits for its managers, as it does if its engine was started after their loss. */
+export function followsBackedUpManager(
+  topology: Topology,
+  host: HostName,
   { swarm }: BackupSet,
   facts: Facts,
 ): boolean {
@@ -25,7 +35,7 @@ export function isWorkerOfBackedUpManager(
   const isBackedUpManager = (peer: string): boolean =>
     isPeerAt({ address: swarm.advertised ?? swarm.address }, peer) ||
     namePeer(topology, facts, peer) === swarm.host
-  return is === 'worker' && peers.some(isBackedUpManager)
+  return (is === 'worker' || is === 'waiting') && peers.some(isBackedUpManager)
 }
 
 /** Returns the nodes of the lost swarm that cannot take their place in the restored one, and so must leave and join again. */

@@ -13,6 +13,7 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import {
   buildLeaveLostSwarmStep,
+  followsBackedUpManager,
   listNodesThatMustLeaveLostSwarm,
   isWorkerOfBackedUpManager,
   rejoinIfUnknownToBackup,
@@ -96,7 +97,9 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
   // A worker with an outdated volume joins again once that volume's services are stopped.
   const leaving = new Set([
     ...listNodesThatMustLeaveLostSwarm(topology, source.set, facts),
-    ...listHostsWithOutdatedVolume(topology, facts, source).filter(wouldReconnect),
+    ...listHostsWithOutdatedVolume(topology, facts, source).filter(host =>
+      followsBackedUpManager(topology, host, source.set, facts),
+    ),
   ])
   const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(
     host => !leaving.has(host) && (stoppedWorkers.includes(host) || wouldReconnect(host)),

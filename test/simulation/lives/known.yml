@@ -1083,6 +1083,9 @@ a swarm is not restored while a stopped worker that has left the playbook hides 
 a swarm is not restored while a stopped worker that has left the playbook hides a volume that has moved:
   - 'volumes: set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w1","w2","w3"]; apply; backup create; restore --volume store_uploads --to w3; stop w3 docker; replace-disk m1; replace-disk m2; replace-disk m3; set swarm.workers ["w1","w2"]'
   - status RB1446; restore 0 volume.restore@w3:store_uploads
+a restored swarm starts no service on the outdated volume of a worker that was given up:
+  - 'volumes: power-off w1; set swarm.workers ["w2","w3"]; set stacks.store.variables.ORDERS_ON "node.hostname == w3"; repair; power-on w1; follow-advice; replace-disk m1; replace-disk m2; replace-disk m3'
+  - restore 0 restore.leave@w1 volume.restore@w3:store_orders
 a swarm is not restored while a stopped worker may have a volume that has moved:
   - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; set swarm.workers ["w1","w2","w3"]; apply; restore --volume store_uploads --to w3; stop w3 docker; replace-disk w2; replace-disk m1'
   - recover power-cut 0 docker.engine; restore 0 volume.restore@w3:store_uploads
