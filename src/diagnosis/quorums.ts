@@ -51,7 +51,7 @@ function buildManagerQuorum(
     const canReportOwnRole =
       state.is === 'asleep'
         ? state.role === 'worker'
-        : !['unknown', 'unreadable', 'halted', 'givenUp'].includes(state.is)
+        : state.engine !== 'stopped' && !['unknown', 'halted', 'givenUp'].includes(state.is)
     if (nodes.length === 0 || isListed || canReportOwnRole) return [{ name: host, ...askHost(host) }]
     // The swarm does not count this host, whatever runs there. No step can join a host that does not answer.
     if (state.engine === 'unknown') return []

@@ -1257,6 +1257,9 @@ a rejoin leads a service to the copy that a stale swarm has forgotten:
 a repair that deploys the present release again does not hide a waiting edit:
   - 'volumes: backup create; set stacks.store.variables.TAG "17"; next-run controller-lost 5 0; restore --volume store_uploads; stop-engines; follow-advice'
   - converge 0 stack.deploy; apply 0 stack.deploy; never RB1334
+a future manager with a stopped engine and an empty disk is no voter during an upgrade:
+  - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; stop m3 docker; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.managers ["m1","m2","m3","m4","m5"]'
+  - apply 0 docker.upgrade@m1 swarm.join@m3; never RB0868
 a stopped host that was removed as a manager is not taken for a new one:
   - 'volumes: power-off m2; set swarm.managers ["m1"]; follow-advice; power-on m2; stop-engines; apply; set swarm.managers ["m1","m2","m3"]; apply'
   - apply 12 RB0840; site-rejoin 0 swarm.rejoin@m2; never apply 15
