@@ -1168,7 +1168,7 @@ a repair does not bring a new secret while a former balancer sends clients to fo
   - 'registry-ha: without-record; set registry.hosts ["r2","r3"]; stop r3 docker-registry; set loadBalancer.hosts ["lb2"]; rotate REGISTRY_SECRET; recover registry-member-loss'
   - recover registry-member-loss 12; apply --prune 0 registry.member@r3
 an upgrade that needs a backup does not hold up the repair that the backup needs:
-  - 'dtr-ha: next-run killed 19 6; storage-down; reset; apply --prune; follow-advice; stop m2 docker; rotate UCP_ADMIN_PASSWORD; delete-file lb1 /etc/haproxy/haproxy.cfg; apply --prune; days-pass 40; power-off d3; set ucp.version "3.2.7"; next-run hangs 11 5; wipe-replica d1'
+  - 'dtr-ha: next-run killed 19 6; storage-down; reset; apply --prune; follow-advice; rotate UCP_ADMIN_PASSWORD; delete-file lb1 /etc/haproxy/haproxy.cfg; stop m2 docker; days-pass 40; power-off d3; set ucp.version "3.2.7"; next-run hangs 11 5; wipe-replica d1'
   - converge 0 docker.engine@m2; backup create 0; apply 0 ucp.upgrade; never person takes
 a killed upgrade waits until the hosts that broke meanwhile are repaired:
   - 'dtr-ha: set ucp.version "3.2.8"; next-run killed 3 0; apply; replace-disk m3; stop d2 docker'
