@@ -1479,6 +1479,9 @@ a second restore into a new storage shows that it mounts again:
 a former storage is still looked for when every member has had a new disk:
   - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice; replace-disk r1; replace-disk r2; follow-advice; replace-disk r3; follow-advice; repair-storage'
   - converge 0 registry.install@r3; status 18 RB0560
+a former storage is still looked for when one edit has replaced every member:
+  - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice; set registry.hosts ["r4"]; apply; repair-storage'
+  - apply 0 registry.remove@r3; status 18 RB0560
 the plan of a switch of storage shows the restore, although the old storage had the same one:
   - 'registry-ha: lose-storage; repair; set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice'
   - restore 0 restore.images; restore 0 storage.leave restore.images
