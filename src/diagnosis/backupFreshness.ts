@@ -114,7 +114,9 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
     .filter(({ swarm = '' }) => swarmIds.includes(swarm))
   const records = [...recordsPerHost.flatMap(records => records ?? []), ...ofFormerManagers]
-  return withDamageSeenByAnyHost(records).sort((a, b) => a.ageSeconds - b.ageSeconds)
+  return withDamageSeenByAnyHost(records.map(record => withOwner(topology, record))).sort(
+    (a, b) => a.ageSeconds - b.ageSeconds,
+  )
 }
 
 /** A host that was down when a backup was found damaged still records it as verified, so damage known to any host wins. */
@@ -128,14 +130,15 @@ function withDamageSeenByAnyHost(records: readonly BackupRecord[]): BackupRecord
 
 /** Leaves out the records of other playbooks on the same hosts. */
 function listPlaybookBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
-  return listBackupRecords(topology, facts)?.filter(record =>
-    record.cluster === undefined
-      ? couldContentsBeFromPlaybook(topology, record)
-      : record.cluster === topology.name,
-  )
+  return listBackupRecords(topology, facts)?.filter(({ cluster }) => cluster === topology.name)
 }
 
-/** Records written by earlier releases do not name their playbook, so this guesses from the backup's contents. */
+/** Records of earlier releases do not name their playbook. They get this one's name if the backup's contents fit it. */
+function withOwner(topology: Topology, record: BackupRecord): BackupRecord {
+  const isOwn = record.cluster === undefined && couldContentsBeFromPlaybook(topology, record)
+  return isOwn ? { ...record, cluster: topology.name } : record
+}
+
 function couldContentsBeFromPlaybook(topology: Topology, record: BackupRecord): boolean {
   const { parts: archiveNames, data: backedUpDataNames = [] } = record
   if (!archiveNames) return true

@@ -6,6 +6,7 @@ import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { getProperty } from '../os/text.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
 import { isIpAddress } from '../plan/ip.ts'
+import { deriveReplicaId } from '../playbook/replicaIds.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listCustomServices } from '../products/customServices/declared.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
@@ -73,8 +74,8 @@ function listKnownMachines(topology: Topology, facts: Facts, record: ClusterReco
 }
 
 /**
- * Earlier versions recorded only host names, and none for custom services.
- * Some addresses can be read from the swarm and the services.
+ * Returns the machines of a record that lists none. Up to version 0.5.0, records have only host names, none for custom services,
+ * and only the replica ids that the playbook set. Some addresses can be read from the swarm and the services.
  */
 export function inferMachines(
   topology: Topology,
@@ -107,8 +108,15 @@ export function inferMachines(
       [name, nodes?.find(({ hostname }) => hostname === name)?.address ?? ''].find(isIpAddress) ?? ''
     const { address = findAddress(), port = Object.values(topology.hosts)[0]?.port ?? 22 } =
       topology.hosts[name] ?? {}
+    if (!roles.includes('dtr')) return { name, address, port, roles }
     const id = getProperty(replicas[replicaHosts.indexOf(name)], 'id')
-    return { name, address, port, roles, ...(isHostName(id) && { replicaId: id }) }
+    return {
+      name,
+      address,
+      port,
+      roles,
+      replicaId: isHostName(id) ? id : deriveReplicaId(topology.name, name),
+    }
   })
 }
 

@@ -1,7 +1,11 @@
 import { sha256Hex } from '../plan/canonical.ts'
 import type { HostName } from '../plan/step.ts'
 
-/** Returns each DTR replica's id. Unless the playbook sets one, it is a hash of the playbook name and the host name. */
+/** Returns a replica's default id: a hash of the playbook's name and the host's. */
+export const deriveReplicaId = (playbook: string, host: HostName, attempt = 0): string =>
+  sha256Hex(`${playbook}\0${host}\0${attempt}`).slice(0, 12)
+
+/** Returns each DTR replica's id: the playbook's, or else a default that no other replica has. */
 export function assignReplicaIds(
   playbook: string,
   replicas: readonly { readonly host: HostName; readonly id?: string }[],
@@ -15,7 +19,7 @@ export function assignReplicaIds(
   }
   for (const host of replicas.map(replica => replica.host).sort())
     for (let attempt = 0; !ids.has(host); attempt++) {
-      const id = sha256Hex(`${playbook}\0${host}\0${attempt}`).slice(0, 12)
+      const id = deriveReplicaId(playbook, host, attempt)
       if (!taken.has(id)) ids.set(host, id)
       taken.add(id)
     }

@@ -6,7 +6,6 @@ import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { type FormerMachine, labelMachine } from '../../diagnosis/machines.ts'
-import type { Machine } from '../../plan/machine.ts'
 import {
   listRecordQueries,
   readRecordCopies,
@@ -26,7 +25,6 @@ import { openHostSessions } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { createFreezeExemption, newNonce, requireUnlocked } from '../runs/lock.ts'
 import { createRecordUpdater, type UpdateRecord } from '../runs/updateRecord.ts'
-import { assignReplicaIds } from '../../playbook/replicaIds.ts'
 
 interface Cluster {
   readonly playbook: ValidPlaybook
@@ -39,19 +37,11 @@ const STOP_TIMEOUT_MS = 300_000
 /** Records the replaced machines as lost. From then on, the baseline has their replacements. */
 export function giveUpReplacedMachines(cluster: Cluster, args: RunArgs, io: Io): Promise<number> {
   const { successions = [] } = cluster.diagnosis
-  const machines = successions
-    .filter(({ isWorking }) => !isWorking)
-    .map(({ machine }) => withReplicaId(cluster.playbook.topology.name, machine))
+  const machines = successions.filter(({ isWorking }) => !isWorking).map(({ machine }) => machine)
   // This time is later compared with lock times, which come from this machine's real clock even in a simulation.
   return changeRecord(cluster, args, io, update =>
     update((record, nowMs) => withMachinesGivenUp(record, machines, Math.max(nowMs, Date.now()))),
   )
-}
-
-/** Records of earlier versions have a replica id only if the playbook set it explicitly, so this derives the default id. */
-function withReplicaId(cluster: string, machine: Machine): Machine {
-  const replicaId = assignReplicaIds(cluster, [{ host: machine.name }]).get(machine.name)
-  return replicaId && machine.roles.includes('dtr') ? { replicaId, ...machine } : machine
 }
 
 export function stopReturnedMachines(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { withRemovalOf } from '../../../src/diagnosis/successors.ts'
+import { inferMachines, withRemovalOf } from '../../../src/diagnosis/successors.ts'
+import { assignReplicaIds } from '../../../src/playbook/replicaIds.ts'
 import type { Machine } from '../../../src/plan/machine.ts'
 import { asDtrTopology, dtrClusterQuery } from '../../../src/products/dtr/queries.ts'
 import { swarmNodesQuery } from '../../../src/products/docker/swarmFacts.ts'
@@ -62,4 +63,18 @@ it('a machine that was given up is removed beside those that the playbook calls 
     nodes: ['w8', 'd9'],
     replicas: ['older', 'old'],
   })
+})
+
+it('a record without machines gives each replica its recorded id, or else its default id', () => {
+  const sections = {
+    ucp: { workers: ['w8'] },
+    dtr: { replicas: [{ host: 'd8', id: 'own' }, { host: 'd9' }] },
+  }
+  const defaultId = assignReplicaIds(topology.name, [{ host: 'd9' }]).get('d9')
+  const machines = inferMachines(topology, new Map(), sections)
+  expect(machines.map(({ name, replicaId }) => [name, replicaId])).toEqual([
+    ['d8', 'own'],
+    ['d9', defaultId],
+    ['w8', undefined],
+  ])
 })
