@@ -209,7 +209,7 @@ function buildConfigureKeepalivedStep(
   const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
   const hasConfig = fileDigestCheck(host, keepalivedPaths.config, sha256Hex(text), '0644')
   const keepalived = lookUpAnswer(keepalivedQuery(host), facts)
-  // keepalived's state is unknown in snapshots of early builds. Its configuration file then shows whether it has joined.
+  // If keepalived's state is unknown, its configuration file shows whether it has joined.
   const isNew =
     keepalived === undefined ? !checkHolds(hasConfig, facts) : order.isFresh || keepalived === null
   const isJoining = host !== order.holder && isNew

@@ -1,6 +1,6 @@
 // The facts about volumes: the copies that a node has, and what the swarm does with them.
 import { scriptCommand } from '../../os/scriptCall.ts'
-import { getProperty, isProgramMissing, requireStringArg } from '../../os/text.ts'
+import { isProgramMissing, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factKey, factQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
@@ -13,7 +13,6 @@ import type { ApiNode } from '../stacks/nodes.ts'
 import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/shortcuts.ts'
 import { findDumpingService, getHostRecordOwner, listTrackedVolumes, type Volume } from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
-import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { anonymousScript, copiesScript, RESTART_LABEL, VOLUME_RECORD_LABEL, usesScript } from './scripts.ts'
 
 /** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
@@ -316,8 +315,7 @@ export const loaderFact: Fact<{ readonly running: string }> = {
 
 type DumperArgs = VolumeUsageArgs & { readonly service: string }
 
-/** Both members are for scripts. Only the runs of version 0.3.0 name a staging volume, and read `mounts`. */
-export const dumpingServiceFact: Fact<{ readonly replicas: string; readonly mounts?: string }> = {
+export const dumpingServiceFact: Fact<{ readonly replicas: string }> = {
   name: 'volume.dumper',
   subject: args => `service ${(args as DumperArgs).service}`,
   about:
@@ -329,11 +327,7 @@ export const dumpingServiceFact: Fact<{ readonly replicas: string; readonly moun
     const swarm = parseRecordsServicesAndTasks(exit, args)
     if (!swarm) return swarm
     const spec = swarm.services.find(({ Spec }) => Spec.Name === (args as DumperArgs).service)?.Spec
-    if (!spec) return null
-    const replicas = String(spec.Mode.Replicated?.Replicas ?? 1)
-    if (getProperty(args, 'staging') === undefined) return { replicas }
-    const mounts = listLoaderMounts(spec.TaskTemplate.ContainerSpec.Mounts ?? [], args as LoaderVolumes)
-    return { replicas, mounts: JSON.stringify(mounts) }
+    return spec ? { replicas: String(spec.Mode.Replicated?.Replicas ?? 1) } : null
   },
 }
 
