@@ -10,7 +10,7 @@ import type { ScheduleResult } from './noticeTexts.ts'
 import { listDeliveryProblems } from './notices.ts'
 import { toSchedule, type Schedule } from './settings.ts'
 import { isMissingTable, readRowsIfTableExists } from './tables.ts'
-import { readTimetable } from './timetable.ts'
+import { readSchedules } from './timetable.ts'
 
 /** The stage of a change request, from queued ('waiting') to finished ('over'). */
 export type ChangeStage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
@@ -140,12 +140,7 @@ export class TeamClient {
   }
 
   async schedules(): Promise<readonly ScheduleStatus[]> {
-    // Fall back to the tables of the DBOS workflow engine, where older versions of runbook stored the schedules.
-    const all =
-      (await readTimetable(this.#database))?.schedules ??
-      (await this.#client.listSchedules({ workflowName: workflowNames.tick })).map(
-        ({ context }) => context as Schedule,
-      )
+    const all = await readSchedules(this.#database, this.#client)
     const statuses = await Promise.all(
       all.map(async schedule => {
         const [lastRun] = await this.#client.listWorkflows(lastFinishedRunQuery(schedule.name))

@@ -21,17 +21,28 @@ export async function readTimetable(database: Database): Promise<Timetable | und
   return row === undefined ? undefined : (JSON.parse(String(row['content'])) as Timetable)
 }
 
-/** Creates the team's list of schedules, importing any that older runbook versions stored in the workflow engine. */
-export async function initTimetableFromLegacySchedules(database: Database, { DBOS }: Dbos): Promise<void> {
-  const legacySchedules = await DBOS.listSchedules()
-  const schedules = legacySchedules.map(({ context, lastFiredAt }) => ({
+/** The DBOS workflow engine, or a client of it. Older versions of runbook stored the schedules in its tables. */
+type LegacyStore = Pick<Dbos['DBOS'], 'listSchedules'>
+
+/** Reads the team's schedules. Until a worker of this version has started, they are still in the workflow engine. */
+export async function readSchedules(
+  database: Database,
+  engine: LegacyStore,
+): Promise<Timetable['schedules']> {
+  const timetable = await readTimetable(database)
+  if (timetable) return timetable.schedules
+  return (await engine.listSchedules()).map(({ context, lastFiredAt }) => ({
     ...(context as Schedule),
     sinceMs: lastFiredAt === null ? Date.now() : Date.parse(lastFiredAt),
   }))
+}
+
+/** Creates the team's list of schedules unless it exists, and moves those of the workflow engine into it. */
+export async function initTimetableFromLegacySchedules(database: Database, { DBOS }: Dbos): Promise<void> {
   await database.query('INSERT INTO runbook.timetable VALUES (1, $1) ON CONFLICT DO NOTHING', [
-    JSON.stringify({ schedules }),
+    JSON.stringify({ schedules: await readSchedules(database, DBOS) }),
   ])
-  for (const { scheduleName } of legacySchedules) await DBOS.deleteSchedule(scheduleName)
+  for (const { scheduleName } of await DBOS.listSchedules()) await DBOS.deleteSchedule(scheduleName)
 }
 
 /** Merges this worker's schedules into the shared database. Returns log messages about removed or ignored schedules. */
