@@ -18,7 +18,6 @@ import { getMutableSimulatedHostState, readSimulatedHostState } from '../steps/k
 import type { Simulator, SimulatedHost, Simulation } from '../simulator/simulation.ts'
 import { rejectUnlessEngineIsUp } from './docker/errors.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
-import { withInputOfCurrentScripts } from './releasedScripts.ts'
 import { getVersion, applyServiceRequests, splitLinesIntoFields } from './serviceRequests.ts'
 import {
   findImageDigest,
@@ -66,7 +65,7 @@ type UndoSnapshots = NonNullable<ReturnType<typeof readSimulatedHostState>['undo
 const NO_SERVICES = '{}'
 const ARGS_OF_TASKS_SCRIPT = 3
 
-export const stacksSimulator: Simulator = (line, host, simulation, within) => {
+export const stacksSimulator: Simulator = (line, host, simulation) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-stack-')) return undefined
   if (name === 'runbook-stack-client') return exit(0, args.at(-1) === 'false' ? '1\n' : '0\n')
@@ -83,7 +82,7 @@ export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection || !swarm) return rejection
   const files = simulation.hosts[host]?.files ?? {}
-  const call = { ...withInputOfCurrentScripts(line, swarm, within), args, host, files, swarm, simulation }
+  const call = { ...line, args, host, files, swarm, simulation }
   return scripts[name.replace('runbook-stack-', '')]?.(call)
 }
 

@@ -9,7 +9,6 @@ import { VOLUME_RECORD_LABEL } from '../products/volumes/scripts.ts'
 import type { Simulator, Simulation } from '../simulator/simulation.ts'
 import { rejectUnlessEngineIsUp } from './docker/errors.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
-import { withInputOfCurrentScripts } from './releasedScripts.ts'
 import { findService, getVersion, applyServiceRequests } from './serviceRequests.ts'
 import { listTasks } from './stackTasks.ts'
 import {
@@ -29,7 +28,7 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly simulation: Simulation
 }
 
-export const volumesSimulator: Simulator = (line, host, simulation, within) => {
+export const volumesSimulator: Simulator = (line, host, simulation) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-volume-')) return undefined
   const engineError = rejectUnlessEngineIsUp(simulation, host)
@@ -40,7 +39,7 @@ export const volumesSimulator: Simulator = (line, host, simulation, within) => {
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection || !swarm) return rejection
-  return managerScripts[script]?.({ ...call, ...withInputOfCurrentScripts(line, swarm, within) }, swarm)
+  return managerScripts[script]?.(call, swarm)
 }
 
 const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)

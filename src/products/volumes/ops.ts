@@ -45,7 +45,7 @@ export function buildHeldLabel({ spec, host }: ServiceToStop): Texts {
   return { [RESTART_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
 
-function buildServiceChangeOp(
+export function buildServiceChangeOp(
   manager: HostName,
   changes: readonly ServiceChange[],
   { script, name, ...options }: Pick<Command, 'env'> & { readonly script: string; readonly name: string },

@@ -6,15 +6,15 @@ import { isDeepStrictEqual } from 'node:util'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { withDigestOf } from '../../plan/canonical.ts'
 import { mapChecks } from '../../plan/refs.ts'
-import type { Check, Command, FactRef, Op, Plan, Step } from '../../plan/step.ts'
+import type { Check, Command, Op, Plan, Step } from '../../plan/step.ts'
 import { findResticScript } from '../../products/restic/commands.ts'
-import { tasksQuery } from '../../products/stacks/tasks.ts'
-import { buildCleanUpAfterUndoOp, buildRestoreSavedSpecsOp } from '../../products/stacks/undoOps.ts'
 import { listRemovedIds } from '../../products/stepEffects.ts'
+import { createServiceOpsUpgrader } from './upgradeServiceOps.ts'
 
 /** The result keeps the digest of the stored plan, because the journal and the hosts' locks identify the run by it. */
 export function upgradePlan(stored: Plan): Plan {
   const deadReplicaIds = listDeadReplicaIds(stored.steps)
+  const withCurrentServiceOps = createServiceOpsUpgrader(stored.steps)
   const upgradeOp = (op: Op): Op => {
     if ('capture' in op) return { ...op, capture: withCurrentResticScript(op.capture) }
     if (!('exec' in op)) return op
@@ -22,7 +22,7 @@ export function upgradePlan(stored: Plan): Plan {
   }
   const steps = stored.steps.map(step => {
     const { run, undo, host } = step
-    const upgradeOps = (ops: readonly Op[]) => withCurrentStackUndo(ops, host).map(upgradeOp)
+    const upgradeOps = (ops: readonly Op[]) => withCurrentServiceOps(ops, host).map(upgradeOp)
     const upgraded = {
       ...step,
       run: upgradeOps(step.kind === 'loadBalancer.install' ? run.map(withPackagesByFamily) : run),
@@ -55,27 +55,6 @@ function withLaterDeadReplicas(command: Command, deadIds: readonly string[]): Co
   const isPlainRemoval = argv[0] === 'docker' && argv.at(-2) === '--replica-ids'
   const position = isPlainRemoval ? deadIds.findIndex(id => id === argv.at(-1)) : -1
   return position < 0 ? command : { ...command, argv: argv.with(-1, deadIds.slice(position).join(',')) }
-}
-
-type UndoVariables = { readonly SCALED?: string; readonly CROWDED?: { readonly fact: FactRef } }
-
-/**
- * Replaces the first and the last op of a release's undo. Up to 0.3.0, an undo sent the saved specs as they were. That takes
- * a later pin away, so that a service may start on a node without its data.
- */
-function withCurrentStackUndo(ops: readonly Op[], manager: string): readonly Op[] {
-  const [first] = ops
-  if (!first || !('exec' in first)) return ops
-  const { argv, env = {}, stdin } = first.exec
-  const [scriptName, undoRecord = '', stack = ''] = argv.slice(3) as readonly string[]
-  if (scriptName !== 'runbook-stack-undo' || stdin !== undefined) return ops
-  const { SCALED = '', CROWDED } = env as UndoVariables
-  const tasks = CROWDED?.fact ?? tasksQuery(stack, manager)
-  return [
-    buildRestoreSavedSpecsOp(tasks, undoRecord, stack, SCALED.split(' ').filter(Boolean)),
-    ...ops.slice(1, -1),
-    buildCleanUpAfterUndoOp(tasks, undoRecord),
-  ]
 }
 
 /** Early plans list Debian's packages, followed by the same number for Red Hat. Current plans have three lists. */

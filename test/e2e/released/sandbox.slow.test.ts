@@ -116,7 +116,7 @@ describe.each(releasesWith('status/stack-down.json'))(
       const runs = join(cwd, '.runbook/runs')
       const earlierRuns = readdirSync(runs)
       run(`rollback ${last?.run ?? ''} --yes`)
-      // Only those keep a pin. The simulator would make them for the journal's own script too, so the plan has to tell.
+      // Only those keep a pin.
       const rollback = readdirSync(runs).find(name => /^\d/.test(name) && !earlierRuns.includes(name)) ?? ''
       const changes = readFileSync(join(runs, rollback, 'plan.json'), 'utf8').match(
         /(?<="change": ?")[\w-]+/g,

@@ -34,6 +34,24 @@ it.each(releases)(
   },
 )
 
+/** The scripts of version 0.2.0 changed no spec by themselves, and stay. */
+const releasesSince030 = releases.filter(([version]) => version !== '62d1fbdd')
+
+it.each(releasesSince030)(
+  "a release by %s keeps each op's position, and gets today's requests",
+  (_, released) => {
+    const { plan } = JSON.parse(readFileSync(join(released, PLAN), 'utf8')) as SavedPlan
+    const findOps = ({ steps }: Plan) => steps.find(({ kind }) => kind === 'stack.deploy')?.run ?? []
+    const ops = findOps(upgradePlan(plan))
+    // A command's job is named by its position, so a resume attaches to the job that the old version has started.
+    expect(ops.map(omitScript)).toEqual(findOps(plan).map(omitScript))
+    for (const change of ['note', 'revive'])
+      expect(ops.find(op => 'exec' in op && op.exec.argv[3] === `runbook-stack-${change}`)).toMatchObject({
+        exec: { stdin: { fact: { fact: 'stack.requests', args: { stack: 'shop', change } } } },
+      })
+  },
+)
+
 const readPlan = (path: string): Plan => (JSON.parse(readFileSync(path, 'utf8')) as SavedPlan).plan
 
 it.each(allReleases)(
@@ -54,6 +72,37 @@ function upgradeSteps(steps: readonly Partial<Step>[]): readonly Step[] {
 }
 
 const toOp = (...argv: readonly string[]): Op => ({ exec: { argv }, timeoutSeconds: 60 })
+
+const toOldOp = (name: string, args: readonly string[], env = {}): Op => ({
+  exec: { argv: ['sh', '-c', 'read_service() { :; }', `runbook-${name}`, ...args], env },
+  timeoutSeconds: 60,
+})
+
+function upgradeOldOp(op: Op, stacks: readonly string[]): Op | undefined {
+  const goal = stacks.map(stack => ({ fact: 'stack.tasks', host: 'm1', args: { stack }, is: {} }) as const)
+  return upgradeSteps([{ host: 'm1', goal, run: [op] }])[0]?.run[0]
+}
+
+it.each([
+  [
+    toOldOp('stack-return', ['shop', '/stacks/shop', '2', 'shop_web'], { REMOVED: 'shop_new', SCALED: '' }),
+    { change: 'return', release: '2', names: ['shop_web'], removed: ['shop_new'], scaled: [] },
+  ],
+  [
+    toOldOp('stack-revive', [], { REVIVALS: 'shop_a shop_b' }),
+    { change: 'revive', names: ['shop_a', 'shop_b'] },
+  ],
+])('an op of version 0.3.0 gets the requests for $1.change', (op, change) => {
+  expect(upgradeOldOp(op, ['shop'])).toMatchObject({
+    exec: { stdin: { fact: { host: 'm1', args: { stack: 'shop', ...change } } } },
+  })
+})
+
+it("an op of version 0.3.0 keeps its script if a service's stack is not certain", () => {
+  const op = toOldOp('volume-start', ['shop_eu_db'])
+  expect(upgradeOldOp(op, ['shop', 'shop_eu'])).toEqual(op)
+  expect(upgradeOldOp(op, [])).toEqual(op)
+})
 
 it('the removal of a dead replica names the dead ones of later steps too', () => {
   const remove = (ids: string) => toOp('docker', 'run', 'dtr:2.10.0', 'remove', '--replica-ids', ids)
