@@ -182,6 +182,13 @@ export function findRecord({
   return record ?? findRecordOnManagers(topology, facts)
 }
 
+/** Lists the machines that were given up, and that the playbook no longer has. The plan must have asked `listRecordHosts`. */
+export function listMachinesGivenUp(topology: Topology, facts: Facts): readonly FormerMachine[] {
+  const copies = readRecordCopies(topology.name, listRecordHosts(topology), facts)
+  const { former = [] } = findAgreedRecord(copies) ?? {}
+  return former.filter(({ name }) => !Object.hasOwn(topology.hosts, name))
+}
+
 export function isGivenUpListUnconfirmed(copies: RecordCopies, agreedRecord: ClusterRecord): boolean {
   const { givenUp: listedHosts = [] } = agreedRecord
   const records = listUsableCopies(copies)

@@ -25,6 +25,7 @@ import { usedStorageFact } from '../../products/registry/usedStorage.ts'
 import { convergeRegistry } from '../apply/registry/converge.ts'
 import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
+import { listGivenUpMemberQueries } from '../apply/registry/remove.ts'
 import { listRegistryEndpoints } from '../status/registryEndpoint.ts'
 import { listLostStorageQueries } from '../../diagnosis/lostStorage.ts'
 
@@ -61,6 +62,7 @@ export const registry: Product = {
       ...listUpstreamQueries(topology),
       ...(facts ? listLostStorageQueries(topology, facts) : []),
       ...(facts ? listStaleMountQueries(topology, facts) : []),
+      ...(facts ? listGivenUpMemberQueries(topology, facts) : []),
     ]
   },
   listFindingQueries: listFormerRegistryQueries,

@@ -132,8 +132,11 @@ const isApplyOrConverge = (repair: Repair | undefined): boolean =>
 function createCachedRepairForecaster(context: AdviceContext) {
   const { isNothingInstalled, diagnosis } = context
   const hasPendingEdit = diagnosis.edit !== undefined
-  // Without an edit, the baseline differs from the playbook only in removing replaced machines. `apply` would not do that.
-  const hasOnlyRemovalsLeft = !hasPendingEdit && diagnosis.hasDrift && context.drift.length === 0
+  // Without an edit, the baseline differs from the playbook only in removing replaced machines.
+  // Of those steps, `apply` has only the deletion of their marker files.
+  const markerDeletions = context.observation.plan.steps.filter(({ kind }) => kind === 'registry.forget')
+  const deletesMarker = ({ step }: { step: string }) => markerDeletions.some(({ id }) => id === step)
+  const hasOnlyRemovalsLeft = !hasPendingEdit && diagnosis.hasDrift && context.drift.every(deletesMarker)
   const isHealthy = context.isHealthy && !context.mayHaveLeftovers && !hasOnlyRemovalsLeft
   const forecasts = new Map<string, Promise<RepairForecast>>()
   return (repair: Repair): Promise<RepairForecast> => {

@@ -1488,6 +1488,9 @@ a former storage is still looked for when every member is lost after a later bac
 lost images are still reported when one edit has replaced every member:
   - 'registry-ha: lose-storage; apply; set registry.hosts ["r4"]; apply; follow-advice'
   - apply 0 RB1122 registry.remove@r3; status 18 next:restore
+the marker of a member that a whole restore has given up does not hold up the garbage collection:
+  - 'registry-ha: backup create; successor r2 r6; lose-all-hosts; follow-advice; collect'
+  - converge 0 registry.forget; collect 0
 the plan of a switch of storage shows the restore, although the old storage had the same one:
   - 'registry-ha: lose-storage; repair; set storage.url "nfs://198.51.100.41/export/registry"; storage-down; follow-advice'
   - restore 0 restore.images; restore 0 storage.leave restore.images

@@ -21,9 +21,6 @@
 # cause: A reset has stopped halfway, and the managers still list a node that has left the playbook. Listing it again helps, as the refusal says.
 'refusal: a permitted edit has to be taken back: status reports RB0806 and RB0846 and RB1120, and repair ends with 18':
   - 'dtr-ha: next-run host-dies 6 2; reset; power-on m2; set dtr.replicas [{"host":"d1"},{"host":"d2"},{"host":"d4"}]; stop-engines'
-# cause: The record was lost with all hosts, so nothing shows that the former member is gone. The refusal names its marker.
-'exit code: collect is refused with RB1052 on an undamaged cluster':
-  - 'registry-ha: backup create; successor r2 r6; lose-all-hosts; follow-advice; collect'
 # cause: A worker without a role follows a replaced manager whose address the record has forgotten. The advice is to leave that swarm by hand.
 'refusal: a permitted edit has to be taken back: status reports RB0840, and apply is refused with RB0840':
   - 'volumes: set swarm.managers ["m1"]; set swarm.workers ["w1","w2","w3"]; apply --prune; backup create; set swarm.workers ["w1","w2"]; apply; successor m1 m1; set swarm.managers ["m1","m2","m3"]; follow-advice; days-pass 400; successor m3 m3; apply; stop w3 docker; set swarm.workers ["w1","w2","w3"]'

@@ -26,12 +26,7 @@ import {
   type SharedAddressSpec,
   findManagedBalancer,
 } from '../../../products/balancer/pools.ts'
-import {
-  findAgreedRecord,
-  listRecordHosts,
-  listRecordQueries,
-  readRecordCopies,
-} from '../../../diagnosis/record.ts'
+import { listMachinesGivenUp, listRecordHosts, listRecordQueries } from '../../../diagnosis/record.ts'
 const path = ['loadBalancer', 'address']
 
 export function checkSharedAddress(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
@@ -110,10 +105,9 @@ export function listQueriesForGivenUpBalancers(topology: Topology, facts: Facts)
  */
 function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   // Skip the balancers that a repair has declared lost: `status` reports them if they come back.
-  const { former: givenUp = [] } =
-    findAgreedRecord(readRecordCopies(topology.name, listRecordHosts(topology), facts)) ?? {}
+  const givenUp = listMachinesGivenUp(topology, facts)
   return listFormerBalancers(topology, spec, facts)
-    .filter(({ host }) => topology.hosts[host] ?? !givenUp.some(({ name }) => name === host))
+    .filter(({ host }) => !givenUp.some(({ name }) => name === host))
     .filter(({ host }) => !topology.prune || !topology.hosts[host])
     .map(({ host, ip }): Finding => {
       const state = `${host} is no longer a balancer, but is still set up for ${ip}`

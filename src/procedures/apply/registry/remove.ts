@@ -14,6 +14,9 @@ import {
 import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
 import { removeScript, registryScriptOp } from '../../../products/registry/scripts.ts'
 import { deleteMarkerScript } from '../../../products/storage/scripts.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { listMachinesGivenUp, listRecordHosts, listRecordQueries } from '../../../diagnosis/record.ts'
 import { findHostsWithStorageMarker } from '../../../diagnosis/registry.ts'
 
 /** Plans stopping and disabling the registry on all its hosts in parallel. Packages, mounts and images are kept. */
@@ -51,12 +54,21 @@ export const pruneMembers: StepPlanner = context => {
   })
 }
 
+/** If the storage has the marker of a host that the playbook lacks, the record tells whether that host was given up. */
+export function listGivenUpMemberQueries(topology: Topology, facts: Facts) {
+  const marked = findHostsWithStorageMarker(topology, facts) ?? []
+  const hasLeftPlaybook = marked.some(host => !Object.hasOwn(topology.hosts, host))
+  return hasLeftPlaybook ? listRecordQueries(topology.name, listRecordHosts(topology)) : []
+}
+
 /** Deletes the marker files of hosts that were declared lost. These files would block every garbage collection. */
 export const forgetGivenUpMembers: StepPlanner = ({ topology, facts, after }) => {
   const { name, givenUp = [], registry, storage } = topology
   const [folder, host] = [getStorageFolder(storage), registry?.hosts[0]]
   if (folder === undefined || host === undefined) return []
-  const gone = [...givenUp.map(one => one.name), ...listDeadRegistryHostsToPrune(topology, facts)]
+  // A restore after the loss of all hosts gives machines up without knowing their successors.
+  const machines = [...givenUp, ...listMachinesGivenUp(topology, facts)]
+  const gone = [...machines.map(one => one.name), ...listDeadRegistryHostsToPrune(topology, facts)]
   const isGivenUp = (old: HostName) => gone.includes(old) && !registry?.hosts.includes(old)
   return [...new Set(findHostsWithStorageMarker(topology, facts))].filter(isGivenUp).map(old => {
     const path = `${folder}/.runbook-${name}.${old}`
