@@ -82,6 +82,10 @@ const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
   'stack.nodes': { needs: 'leader', matters: ({ topology }) => listTrackedVolumes(topology).length > 0 },
   'volume.uses': { needs: 'leader' },
   'volume.copies': { needs: 'engine', matters: mayHideLostVolume },
+  // A declared service's quorum counts a member's vote only if its host answers this query.
+  'os.machine': {
+    matters: ({ topology, host }) => topology.services?.some(({ hosts }) => hosts.includes(host)) === true,
+  },
   'service.data': {},
   'service.identity': {},
 } satisfies { readonly [fact in FactName]?: GuardingFact }

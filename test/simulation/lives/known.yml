@@ -1521,3 +1521,6 @@ a repair reads who was given up although no replica's engine is stopped:
 an apply is not refused for a given-up member that is back and serves alone:
   - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; abandon r3 r8; follow-advice; power-on r3; stop r1 docker-registry'
   - apply 0 RB1054; stopReturned 0
+no new member of a service starts on its own while the only healthy one cannot be counted:
+  - 'database: power-cut; replace-disk w3; successor w2 w6; set vars.server "2.pool.example.org"; next-run query-times-out 0 0; follow-advice'
+  - converge 0 service.add@w6; never converge 15
