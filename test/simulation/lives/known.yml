@@ -1524,3 +1524,12 @@ an apply is not refused for a given-up member that is back and serves alone:
 no new member of a service starts on its own while the only healthy one cannot be counted:
   - 'database: power-cut; replace-disk w3; successor w2 w6; set vars.server "2.pool.example.org"; next-run query-times-out 0 0; follow-advice'
   - converge 0 service.add@w6; never converge 15
+stopped balancers are started while a member of the registry is off:
+  - 'registry-ha: power-off r1; stop lb1 haproxy; stop lb2 haproxy; follow-advice'
+  - recover lb-loss 0 loadBalancer.configure@lb1
+stopped members of the registry are started while another one is off:
+  - 'registry-ha: power-off r1; stop r2 docker-registry; stop r3 docker-registry; follow-advice'
+  - recover registry-member-loss 0 registry.member@r2
+clients reach UCP again while the storage of DTR is down:
+  - 'dtr-ha: storage-down; stop lb1 haproxy; follow-advice'
+  - recover lb-loss 0 loadBalancer.configure@lb1
