@@ -2,8 +2,6 @@
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file. It keeps the comments "cause" and "only in" above a fault (README.md).
 # The causes are model-labelled.
-'no wait in vain: repair waits five minutes or more and ends with 11':
-  - 'swarm-ha: reboot m2; apply --prune; power-cut; follow-advice; set backup.maxAgeHours 720; next-run host-dies 0 2; set swarm.managers ["m2","m3","m4"]; follow-advice; set stacks {}; power-on m3; stop-engines; rollback; follow-advice; next-run second-operator 0 2; follow-advice; power-off m4; apply --prune; follow-advice; follow-advice; next-run fails 0 0; days-pass 40; set swarm.autolock true; follow-advice; successor m4 m6; stop w2 apt-daily-upgrade.timer; own-steps 3; next-run host-dies 19 6; days-pass 400; set swarm.managers ["m3","m4","m5"]; follow-advice; follow-advice; next-run ctrl-c 11 0; backup create; power-on m4; apply; replace-disk m5; power-off w2; set stacks {}; apply; follow-advice'
 # cause: `--prune` deletes a live node that has no login any more. Its engine goes on as a node, and nothing watches it.
 'given up: status reports no work, but a machine that was given up runs as a node':
   - 'dtr-ha: abandon m1 m6; power-cut; follow-advice'
