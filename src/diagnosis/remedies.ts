@@ -338,11 +338,6 @@ const remedies: readonly Remedy[] = [
   replaceManager,
   convergeGroup('lb-loss', 'balancer', d => canPoolBeMended(d, 'balancers') && isInstalled(d)),
   convergeGroup(
-    'registry-member-loss',
-    "registry's member",
-    d => canPoolBeMended(d, 'registry') && describeRegistry(d.groups.registry) === 'degraded',
-  ),
-  convergeGroup(
     'worker-loss',
     'worker',
     d => onMove('workers', 'start', 'join')(d) && d.data.is === 'intact',
@@ -351,6 +346,12 @@ const remedies: readonly Remedy[] = [
   { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifShownToUser' },
   startWithEmptyVolumes,
   { ...bringDataBack, when: d => getLostPart(d) === 'images' && !needsPerson(d) },
+  // This follows the restore, since a member that returns waits for the test image of another one, which may be lost too.
+  convergeGroup(
+    'registry-member-loss',
+    "registry's member",
+    d => canPoolBeMended(d, 'registry') && describeRegistry(d.groups.registry) === 'degraded',
+  ),
   // The hosts keep a note of the loss, so `apply` cannot hide it.
   {
     when: d => needsPerson(d) && d.hasDrift,

@@ -1533,3 +1533,6 @@ stopped members of the registry are started while another one is off:
 clients reach UCP again while the storage of DTR is down:
   - 'dtr-ha: storage-down; stop lb1 haproxy; follow-advice'
   - recover lb-loss 0 loadBalancer.configure@lb1
+lost images are restored before a member is set up, which would wait for one of them:
+  - 'registry-ha: lose-storage; stop r3 docker-registry; next-run killed-in-stage 1 35; repair; follow-advice'
+  - restore 0 restore.images registry.member@r3; never recover registry-member-loss
