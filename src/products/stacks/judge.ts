@@ -32,7 +32,7 @@ export interface Circumstances {
   readonly nowMs: number
   /** Time of the stack's last deployment or rollback. Crashes before it belong to another release. */
   readonly deployedMs: number
-  /** True if a service that the swarm has just created ran before its loss. */
+  /** True if the service has run before: it was only stopped, or a restore has created it again. */
   readonly hasRunBefore?: boolean
   /** The nodes that are up and not drained. Needed only for a global service. */
   readonly nodes?: readonly PlacementNode[] | undefined
@@ -362,6 +362,11 @@ function hasRunLongEnough(service: Service, slot: Slot, circumstances: Circumsta
   const { state, task, allCrashes } = slot
   const hasNothingToWatch = state !== 'running' || task === undefined
   if (hasNothingToWatch) return true
+  // A swarm calls a task running only once it is healthy. If nothing speaks against it, the time until then counts as watched.
+  const hasProvenItself =
+    circumstances.hasRunBefore && hasHealthCheck(service.Spec) && allCrashes.length === 0
+  if (hasProvenItself && !service.Spec.UpdateConfig?.Monitor)
+    return circumstances.nowMs - Date.parse(task.CreatedAt) >= WATCH_MS
   const longestLifeBeforeCrashMs = Math.max(0, getRequiredUptimeMs(allCrashes))
   const neededUptimeMs = Math.max(getMonitorMs(service, circumstances), longestLifeBeforeCrashMs + WATCH_MS)
   return getUptimeMs(task, circumstances) >= neededUptimeMs

@@ -161,7 +161,7 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
   // The swarm keeps the crashed tasks of a service that is scaled to 0. They say nothing about its next start.
   const getCircumstances = ({ UpdatedAt }: Service) =>
     getProperty(args, 'isRestart') === true && UpdatedAt
-      ? { ...circumstances, deployedMs: Date.parse(UpdatedAt) }
+      ? { ...circumstances, deployedMs: Date.parse(UpdatedAt), hasRunBefore: true }
       : circumstances
   const tasksByService = Map.groupBy(tasks, task => task.ServiceID)
   const prefix = `${requireStringArg(args, 'stack')}_`

@@ -8,7 +8,12 @@ interface Recorded {
     Spec: { Name: string; TaskTemplate: { ContainerSpec: object } }
     UpdateStatus?: object
   }[]
-  tasks: { ServiceID: string; DesiredState: string; Status: object }[]
+  tasks: {
+    ServiceID: string
+    DesiredState: string
+    Status: object
+    Spec: { ContainerSpec: object } | undefined
+  }[]
   times: string
 }
 
@@ -53,6 +58,35 @@ it('a service that a restore has created is watched for 5 s, and not for 15 s li
   const isSettled = (more: object) => judge(['agent'], createTenSecondsAgo, more)?.settled
   expect([isSettled({}), isSettled({ hasRunBefore: true })]).toEqual([false, true])
 })
+
+it.each([{ hasRunBefore: true }, { isRestart: true }])(
+  'with %j, the time until a task has passed its health check counts as watched',
+  history => {
+    const Healthcheck = { Test: ['CMD', 'true'] }
+    const isSettled = (more: object, ageSeconds: number, container: object, UpdateConfig?: object) => {
+      const startJustNow = (recorded: Recorded): void => {
+        const [nowSeconds = 0] = recorded.times.split(' ').map(Number)
+        const ago = (seconds: number) => new Date((nowSeconds - seconds) * 1000).toISOString()
+        for (const { Spec } of recorded.services) {
+          Object.assign(Spec, { UpdateConfig })
+          Object.assign(Spec.TaskTemplate.ContainerSpec, container)
+        }
+        for (const task of recorded.tasks) {
+          Object.assign(task, { CreatedAt: ago(ageSeconds), UpdatedAt: ago(1) })
+          Object.assign(task.Spec?.ContainerSpec ?? {}, container)
+        }
+      }
+      return judge(['agent'], startJustNow, more)?.settled
+    }
+    expect({
+      healthy: isSettled(history, 6, { Healthcheck }),
+      young: isSettled(history, 2, { Healthcheck }),
+      withoutCheck: isSettled(history, 6, {}),
+      withMonitor: isSettled(history, 6, { Healthcheck }, { Monitor: 5e9 }),
+      ofRelease: isSettled({}, 6, { Healthcheck }),
+    }).toEqual({ healthy: true, young: false, withoutCheck: false, withMonitor: false, ofRelease: false })
+  },
+)
 
 it('the tasks of the spec before do not count, though they still run', () => {
   const answer = judge(['dns'], recorded =>
