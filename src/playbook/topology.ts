@@ -166,6 +166,8 @@ export interface SshSpec {
   readonly connectTimeoutSeconds: number
   /** A shorter limit for the TCP connection alone, which a command may set. */
   readonly tcpTimeoutSeconds?: number
+  /** The addresses that have run into that limit during this command. */
+  readonly silentAddresses?: Set<string> | undefined
   /** Passphrase for encrypted private keys. */
   readonly passphrase?: SecretReference
   /** Host key fingerprints recorded at plan time, such as 'ssh-ed25519 SHA256:…'. Hosts must still present these keys. */

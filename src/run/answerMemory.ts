@@ -16,6 +16,8 @@ interface Look {
 }
 
 export class AnswerMemory {
+  /** The addresses that have accepted no connection. They are still asked in each inspection, but get less time. */
+  readonly silentAddresses = new Set<string>()
   #look: Look | undefined
   readonly #silences = new Map<string, { readonly answer: unknown; readonly untilMs: number }>()
   readonly #nowMs: () => number

@@ -112,11 +112,16 @@ async function logIn(
 
     enterPhase(tunnel === undefined ? 'connect' : 'banner')
     if (tunnel === undefined) socket.once('connect', () => enterPhase('banner'))
-    const shortenTcpTimeout = (seconds = options.tcpTimeoutSeconds ?? Infinity): void => {
+    const shortenTcpTimeout = (): void => {
+      const { tcpTimeoutSeconds = Infinity, silentAddresses } = options
+      const seconds = silentAddresses?.delete(where) ? tcpTimeoutSeconds / 2 : tcpTimeoutSeconds
       if (phase !== 'connect' || seconds >= connectTimeoutSeconds) return
       clearTimeout(timer)
-      const giveUp = () =>
-        phase === 'connect' && fail(connectTimeoutError({ ...attempt(), connectTimeoutSeconds: seconds }))
+      const giveUp = (): void => {
+        if (phase !== 'connect') return
+        silentAddresses?.add(where)
+        fail(connectTimeoutError({ ...attempt(), connectTimeoutSeconds: seconds }))
+      }
       // A busy process sees its timers before its sockets.
       timer = setTimeout(() => setImmediate(giveUp), seconds * 1000)
     }

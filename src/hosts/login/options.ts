@@ -23,6 +23,8 @@ export interface SshOptions extends ShellSetup {
   readonly connectTimeoutSeconds: number
   /** A shorter timeout for the TCP connection of the built-in client, counted from the moment at which its address is known. */
   readonly tcpTimeoutSeconds?: number
+  /** Collects the addresses whose last connection has run into `tcpTimeoutSeconds`. Their next one gets half of that time. */
+  readonly silentAddresses?: Set<string> | undefined
   /** How long to keep reconnecting after a lost connection. Defaults to 60. */
   readonly reconnectSeconds?: number
   readonly host: (name: HostName) => Host | undefined

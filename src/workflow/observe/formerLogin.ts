@@ -43,6 +43,7 @@ export async function connectToFormerMachine(
   machine: Machine,
   access: 'look' | 'change',
   io: Io,
+  silentAddresses?: Set<string>,
 ): Promise<(Connection & AsyncDisposable) | undefined> {
   const login = chooseFormerLogin(topology, machine)
   if (!login) return undefined
@@ -51,7 +52,7 @@ export async function connectToFormerMachine(
     ...topology.ssh,
     open: { ...topology.ssh.open, [host.name]: open },
     ...(sendsPassword(host) && { hostKeys: 'strict' as const }),
-    ...(!hasOwnConnectTimeout && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
+    ...(!hasOwnConnectTimeout && { tcpTimeoutSeconds: URGENT_TCP_SECONDS, silentAddresses }),
   }
   return openHostSessions(
     { hosts: { ...topology.hosts, [host.name]: host }, ssh },

@@ -144,7 +144,7 @@ function lookAtFormerMachine(
   memory: AnswerMemory | undefined,
 ) {
   const look = async () => {
-    const connection = await connectToFormerMachine(playbook, machine, 'look', io)
+    const connection = await connectToFormerMachine(playbook, machine, 'look', io, memory?.silentAddresses)
     return connection
       ? disconnectAfter(connection, () => readServingUnits(playbook.topology, machine, connection))
       : { units: [], refusal: undefined, isSilent: false }

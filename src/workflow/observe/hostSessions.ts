@@ -60,5 +60,5 @@ export async function maskPlaybookSecretsAndListUnmasked(
   return references.filter(reference => mayAsk(reference) || unread.includes(reference))
 }
 
-/** A short TCP connect timeout, which allows for one or two retransmissions of the first packet. */
+/** A short TCP connect timeout, which allows for one or two retransmissions of the first packet. Half of it still allows for one. */
 export const URGENT_TCP_SECONDS = 2.5

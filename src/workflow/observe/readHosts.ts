@@ -129,7 +129,7 @@ export async function readHosts(
   const ssh = {
     ...topology.ssh,
     ...(pins !== undefined && { pins }),
-    ...(isHurried && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
+    ...(isHurried && { tcpTimeoutSeconds: URGENT_TCP_SECONDS, silentAddresses: memory?.silentAddresses }),
   }
   const probeGuard = isUrgent ? buildSilentServerGuard(topology) : ''
   const runtimeOptions = { hosts, ssh, folder, products, secret, may: access, io, probeGuard, memory }

@@ -202,6 +202,21 @@ test('a shorter limit for the TCP connection ends the wait for a dead host, and 
   await (await connectSsh(optionsFor(served, hurried))(served.at(toy))).close()
 })
 
+test('an address that was silent gets half of that limit, until it has answered', async () => {
+  const served = await serve(toyHost())
+  const { Socket } = await import('node:net')
+  const hurried = { tcpTimeoutSeconds: 0.2, connectTimeoutSeconds: 20, silentAddresses: new Set<string>() }
+  const dial = () => Object.assign(new Socket(), { connecting: true })
+  const readLimit = async (host = served.at(toy)) =>
+    /within (\S+) s$/.exec(
+      (await failure(connectSsh(optionsFor(served, { ...hurried, dial }))(host))).message,
+    )?.[1]
+  expect([await readLimit(), await readLimit(), await readLimit()]).toEqual(['0.2', '0.1', '0.1'])
+  expect(await readLimit({ ...served.at(toy), name: 'other', port: 1 })).toBe('0.2')
+  await (await connectSsh(optionsFor(served, hurried))(served.at(toy))).close()
+  expect(await readLimit()).toBe('0.2')
+})
+
 test('a read-only session lets questions through and nothing else', async () => {
   const host = toyHost()
   const look = await connectReadOnly(host.connect)(toy)
