@@ -20,7 +20,6 @@ export function listPublishedPorts({ EndpointSpec }: ServiceSpec) {
   )
 }
 
-/** Lists the mounts of a service. Without any, the member is left out. */
 function describeMounts({ TaskTemplate }: ServiceSpec): { readonly mounts?: readonly MountSummary[] } {
   const mounts = (TaskTemplate.ContainerSpec.Mounts ?? []).map(({ Type, Source = '', ReadOnly = false }) => ({
     Type,

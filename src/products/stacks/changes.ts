@@ -1,5 +1,6 @@
-// The changes that runbook itself makes to the specs of a stack. A plan holds a change as the args of a fact, which applies it to
-// the specs as they are just before the command. So no spec is in a plan, a journal or an argument.
+// Changes that runbook makes to a stack's service specs without `docker stack deploy`, such as undoing a release.
+// A plan stores only a description of the change. Just before the command runs, a query reads the current specs and applies the
+// change to them. So a spec never appears in a plan, in a run's log or in a command line.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { Command, FactRef, Op, Value } from '../../plan/step.ts'
@@ -23,27 +24,33 @@ import { tasksFact } from './tasks.ts'
 
 export type StackChange = {
   readonly change: keyof typeof CHANGES
-  /** The undo record or the kept release that has the specs to go back to. */
+  /**
+   * Where the specs to restore are saved: `note` is the path of an undo record, and `release` is the number
+   * of an earlier release.
+   */
   readonly note?: string
   readonly release?: string
-  /** The services to change, where the state of their tasks does not decide that. */
+  /** The services to change. Some kinds of change do not need this, because they select services by the state of their tasks. */
   readonly names?: readonly string[]
   readonly removed?: readonly string[]
-  /** The services whose replicas are left to an autoscaler. */
+  /** The services whose replica count is managed by an autoscaler, and must therefore stay as it is. */
   readonly scaled?: readonly string[]
 }
 
 interface CurrentStack {
   readonly services: ReadonlyMap<string, StoredService>
-  /** Undefined unless the service needs a revert. */
+  /** Returns undefined unless the service must be reverted to its previous spec before the next deployment. */
   readonly findHealthyTaskFromBeforeUpdate: (service: string) => Task | undefined
   readonly saved: readonly ServiceSpec[]
   readonly isReady: (name: string) => boolean
-  /** The lists of `stack.tasks`, each service with what follows its `=`. */
+  /** Parses a field of the `stack.tasks` query, such as `web=abc db`, into a map from each service to the text after its `=`. */
   readonly list: (member: 'reverts' | 'busy' | 'jams' | 'crowded' | 'revivals') => Map<string, string>
 }
 
-/** The label of a service whose `UpdateConfig` runbook has changed for one update. It lists the words that were replaced. */
+/**
+ * Runbook sometimes overrides a service's `UpdateConfig` for a single update. This label remembers the original settings
+ * (`start-first`, `rollback`), so that they can be restored afterwards.
+ */
 const SETTINGS_TO_RESTORE_LABEL = 'runbook.suspended'
 
 function withOriginalUpdateConfig(spec: ServiceSpec): ServiceSpec {
@@ -57,8 +64,9 @@ function withOriginalUpdateConfig(spec: ServiceSpec): ServiceSpec {
 }
 
 /**
- * Keeps the swarm from answering a failure with a rollback, which would bring the broken release again.
- * The order stop-first needs no spare place, and leaves no surplus task.
+ * Temporarily overrides a service's `UpdateConfig` for an update that replaces a broken release:
+ * - Automatic rollback is turned off, because a rollback would bring the broken release back.
+ * - The order becomes stop-first, which needs no spare capacity and cannot leave an extra task running.
  */
 function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceSpec {
   const original = withOriginalUpdateConfig(spec)
@@ -73,7 +81,7 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
   return applyPatch(original, { UpdateConfig, Labels: { [SETTINGS_TO_RESTORE_LABEL]: suspended.join(' ') } })
 }
 
-/** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
+/** If a failed update must be reverted, returns the spec of the tasks that are still healthy. Otherwise returns undefined. */
 function findLastHealthySpec({ Spec, PreviousSpec = Spec }: StoredService, stack: CurrentStack) {
   const healthyTask = stack.findHealthyTaskFromBeforeUpdate(Spec.Name)
   if (!healthyTask) return undefined
@@ -87,7 +95,10 @@ function withLivePinAndScale(live: StoredService, saved: ServiceSpec, change: St
   return withPinToSameNodeAs(live.Spec, changeReplicas(saved, replicas))
 }
 
-/** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
+/**
+ * Returns the script lines that wait for the updated services. This includes services whose `UpdateConfig` is still overridden,
+ * because an earlier attempt may have updated them before it stopped at a version conflict.
+ */
 function requestWaitForUpdates({ services }: CurrentStack, updated: readonly string[]): readonly string[] {
   if (updated.length === 0) return []
   const mayStillBeUpdating = ({ Spec }: StoredService) => Spec.Labels?.[SETTINGS_TO_RESTORE_LABEL]
@@ -105,11 +116,17 @@ const mapServices = (
   toLine: (live: StoredService) => string | readonly string[],
 ) => [...services.values()].flatMap(toLine)
 
-/** A saved spec of the service that runs a command before a release would start that command again. */
+/**
+ * True for the temporary service that runs a `beforeRelease` command. Its spec must not be saved, because restoring that spec
+ * would run the command again.
+ */
 const isCommandService = ({ Spec }: StoredService): boolean => Spec.Name.endsWith(`_${COMMAND_SERVICE}`)
 
 const CHANGES = {
-  /** The specs of the release that last ran, for an undo record. `removed` are the services that this release has started first. */
+  /**
+   * Returns the specs of the last working release, which are saved so that the new release can be undone. `removed` lists the
+   * services to leave out, because the new release has already created them.
+   */
   note: (now: CurrentStack, { removed = [] }: StackChange) =>
     mapServices(now, live => {
       if (isCommandService(live) || removed.includes(live.Spec.Name)) return []
@@ -121,8 +138,9 @@ const CHANGES = {
     mapServices(now, live => (isCommandService(live) ? [] : formatSpec(withOriginalUpdateConfig(live.Spec)))),
 
   /**
-   * A swarm updates tasks in any order, so a second broken release would stop a healthy task while the first still keeps one
-   * down. The deployment goes on if the earlier release does not come up either, since it may be the repair.
+   * Reverts a half-finished, failed update before the next deployment. A swarm updates tasks in any order, so a second broken
+   * release could stop a healthy task while another task is still down from the first release.
+   * The deployment continues even if the reverted service stays unhealthy, because the new release may be the fix.
    */
   revert: (now: CurrentStack) => [
     ...mapServices(now, live => {
@@ -138,8 +156,9 @@ const CHANGES = {
   ],
 
   /**
-   * Another update looks at all slots anew, and stops their surplus tasks. The swarm no longer places a pending task once its
-   * service has changed (`noSuitableNode`), so then all tasks are replaced.
+   * Finishes a stuck update by updating the service again, which makes the swarm review all replicas and stop the extra tasks.
+   * After a service has changed, the swarm no longer schedules its pending tasks (see swarmkit's `noSuitableNode`). So a service
+   * with a pending task gets all its tasks replaced, by `ForceUpdate`.
    */
   unjam: (now: CurrentStack) => [
     ...mapServices(now, live => {
@@ -156,7 +175,11 @@ const CHANGES = {
     ...requestWaitForUpdates(now, [...now.list('jams').keys()]),
   ],
 
-  /** Any update would set a paused one going, which stops one more task, and would hide that the swarm has rolled back. */
+  /**
+   * Restores the `UpdateConfig` that runbook has overridden. Two kinds of service are skipped. For a paused,
+   * unhealthy update, any change would resume the update and stop another task. After an automatic rollback,
+   * a change would erase the rollback status.
+   */
   'own-config': (now: CurrentStack) =>
     mapServices(now, live => {
       const [own, state = ''] = [withOriginalUpdateConfig(live.Spec), live.UpdateStatus?.State]
@@ -167,7 +190,10 @@ const CHANGES = {
   revive: (now: CurrentStack, { names = [...now.list('revivals').keys()] }: StackChange) =>
     mapServices(now, live => (names.includes(live.Spec.Name) ? requestSpec(live, live.Spec) : [])),
 
-  /** Removals come first, which frees their ports. Another `ForceUpdate` would restart the tasks of an unchanged service. */
+  /**
+   * Returns the stack to an earlier release. Services are removed first, which frees their ports. Each service keeps its current
+   * `ForceUpdate` counter, because a different value would restart the tasks even if nothing else has changed.
+   */
   return: ({ services, saved }: CurrentStack, change: StackChange) => [
     ...(change.removed ?? []).flatMap(name => (services.has(name) ? `remove ${name}` : [])),
     ...saved
@@ -180,7 +206,10 @@ const CHANGES = {
       }),
   ],
 
-  /** A paused update to the saved spec stays paused, since it would stop one more task. Without saved specs, `undoScript` decides. */
+  /**
+   * Restores the specs that were saved before a release. If the swarm has paused an update to that same spec, the service is
+   * skipped, because resuming the update would stop another task. If no specs were saved, `undoScript` removes the whole stack.
+   */
   undo: ({ services, saved, list }: CurrentStack, change: StackChange) => [
     ...[...services.keys()].flatMap(name =>
       saved.length === 0 || saved.some(({ Name }) => Name === name) ? [] : `remove ${name}`,
@@ -195,7 +224,10 @@ const CHANGES = {
   ],
 }
 
-/** Earlier versions appended a pin to a saved spec as a second `TaskTemplate`, for Go's decoder to merge. */
+/**
+ * Earlier versions of runbook added a node constraint to a saved spec by appending a second `TaskTemplate` key to the JSON. They
+ * relied on Go's JSON decoder, which merges duplicate keys.
+ */
 const PIN_APPENDED_BY_OLD_VERSIONS = new RegExp(
   `,("TaskTemplate":\\{"Placement":\\{"Constraints":\\["${PIN}[^"]*"\\]\\}\\})\\}$`,
 )
@@ -250,7 +282,10 @@ interface ScriptCall extends Pick<Command, 'env'> {
   readonly args?: readonly Value[]
 }
 
-/** Builds the op whose script gets the lines of a change. @param tasksQuery selects the services to judge */
+/**
+ * Builds the operation that runs a script, with the service updates for `request` on its standard input.
+ * @param tasksQuery selects the services whose health is taken into account
+ */
 export function buildStackUpdateOp(tasksQuery: FactRef, request: StackChange, call: ScriptCall): Op {
   const { script, name = request.change, args = [], ...input } = call
   const queryArgs = { ...(tasksQuery.args as object), ...request }

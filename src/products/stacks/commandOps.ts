@@ -1,4 +1,5 @@
-// Runs a command before a release. Docker's client deploys a copy of the service, so the command gets all that the service will get.
+// Runs a `beforeRelease` command, such as a database migration. `docker stack deploy` creates a copy of the service to run the
+// command, so the command gets the same image, environment and secrets as the new release.
 import { isObject } from '../../plan/check.ts'
 import type { Op } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -11,15 +12,15 @@ import { beforeReleaseScript, COMMAND_SERVICE, CURRENT_RUN_ID } from './scripts.
 
 export interface ReleaseCommand {
   readonly service: Pick<StackService, 'name' | 'imageAt'>
-  /** A shell line, or the arguments of the image's entrypoint. */
+  /** A string is run by a shell. An array is passed as arguments to the image's entrypoint. */
   readonly command: string | readonly string[]
-  /** The command as people read it. */
+  /** The command as it is shown to the user. */
   readonly text: string
-  /** The command's position among those of its release. */
+  /** The position of this command in the list of the release's `beforeRelease` commands. */
   readonly index: number
 }
 
-/** @param declared the stack with the command's service alone */
+/** @param declared the stack, reduced to the one service in which the command runs */
 export function buildPreReleaseOps(
   playbook: string,
   spec: StackSpec,
@@ -32,9 +33,10 @@ export function buildPreReleaseOps(
   const { index, service, text } = command
   const timeLimit = String(spec.timeoutSeconds)
   const ownArgs = [spec.name, CURRENT_RUN_ID, String(index), service.name, text, timeLimit] as const
-  // The stack's own folder has the time of its last deployment, which a command must leave as it is.
+  // The deploy script writes the time of the deployment into the folder that it is given. Running a command must not change the
+  // stack's deployment time, so pass the folder of the Compose files instead of the stack's folder.
   const allArgs = [...ownArgs, getComposeFolder(spec.name), ...args]
-  // The script may first wait for the command of an earlier run.
+  // Allow twice the timeout, because the script may first have to wait for a command that an earlier run has started.
   const timeoutSeconds = 2 * spec.timeoutSeconds + 600
   return [...ops, { ...stackScriptOp(beforeReleaseScript, 'command', allArgs, { env }), timeoutSeconds }]
 }
@@ -42,7 +44,10 @@ export function buildPreReleaseOps(
 export const isCommandOp = (op: Op | undefined): boolean =>
   op !== undefined && 'exec' in op && op.exec.argv[3] === 'runbook-stack-command'
 
-/** Puts the copy in place of the service. Only one file gets the command, since Docker's older clients join those of two. */
+/**
+ * Rewrites a Compose file so that its only service is a one-off copy of `service` that runs the command. With several Compose
+ * files, the command is set in just one file, because older Docker clients concatenate the commands of merged files.
+ */
 function turnIntoOneOffJob(json: string, path: string, { service, command }: ReleaseCommand): string {
   const file = JSON.parse(json) as { readonly services: { readonly [name: string]: WrittenService | null } }
   const written = file.services[service.name]

@@ -1,5 +1,6 @@
-// The form in which a plan keeps and compares services. Whatever may hold a password is replaced by a mark, because a
-// running service may have one that runbook does not know, and so cannot mask.
+// Converts service specs to the form in which plans store and compare them. Every value that may hold a
+// password is replaced by a short hash, called a mark. Masking known secrets would not be enough, because a
+// running service may have a password that runbook does not know.
 import { digest } from '../../plan/canonical.ts'
 import { mapValues } from '../../plan/collections.ts'
 import { compareValues } from './compose/service.ts'
@@ -18,7 +19,7 @@ export function markValue(value: unknown): string {
   return digest([value]).slice(0, 8)
 }
 
-/** @param mark gives the mark of a value, or of an entry of the environment */
+/** @param mark replaces a possibly secret value, for example with its hash. Environment entries are passed as `NAME=value`. */
 export function toComparableService(
   service: ServiceSpec,
   mark: (value: unknown) => string,
@@ -36,7 +37,7 @@ export function toComparableService(
     Mounts: Mounts?.map(({ Type, Source, Target, ReadOnly, ...options }) => {
       return { ...markMembers(options), Type, Source, Target, ReadOnly }
     }),
-    // Docker sorts by the names in the swarm, which have generations.
+    // Sort again: Docker sorts by the names in the swarm, which have a version suffix such as `_v2` that the names here lack.
     Secrets: Secrets?.toSorted((a, b) => compareValues(a.SecretName, b.SecretName)),
     Configs: Configs?.toSorted((a, b) => compareValues(a.ConfigName, b.ConfigName)),
   }
@@ -59,7 +60,7 @@ export function hashVolumeDrivers(specs: readonly ServiceSpec[], hash: (value: u
   )
 }
 
-/** Returns the spec with the image's digest, as it is compared for people. */
+/** Returns the spec with the digest appended to the image name again, for showing differences to the user. */
 export function withDigest({ spec, digest: imageDigest }: ComparableService): ServiceSpec {
   const { Image } = spec.TaskTemplate.ContainerSpec
   return imageDigest === '' ? spec : changeContainer(spec, { Image: `${Image}@${imageDigest}` })

@@ -1,4 +1,5 @@
-// What a stack's Compose files ask for, and the secrets and configs that runbook creates for it.
+// Derives the desired state of a stack from its Compose files, including the secrets and configs that runbook
+// creates for the stack.
 import { dirname, isAbsolute, join } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
 import { getOwn, mapValues } from '../../plan/collections.ts'
@@ -18,40 +19,54 @@ import { readStack, type Stack, type StackObject, type StackService } from './co
 import { refuse } from './compose/refusal.ts'
 import { filterByName, type ServiceSpec, type Texts } from './compose/spec.ts'
 
-/** A secret or config that runbook creates, since one that Docker's client has created can never change. */
+/** A secret or config that runbook creates itself. If `docker stack deploy` created it, its content could never be changed. */
 export interface ManagedObject extends Pick<StackObject, 'key' | 'name' | 'labels' | 'templateDriver'> {
   readonly content: Value
 }
 
 type ObjectSettings = Pick<ManagedObject, 'name' | 'labels' | 'templateDriver'>
 
-/** A stack, or the part of it that `--only` selects. */
+/** The desired state of a stack. With `--only`, it is limited to the selected services. */
 export interface DeclaredStack {
   readonly version: string | undefined
   readonly client: number
-  /** The keys of the Compose files that only unselected services need, by section. */
+  /**
+   * What `--only` removes from the Compose files: the unselected services, and the secrets and configs that
+   * no selected service uses.
+   */
   readonly omitted: { readonly [section: string]: readonly string[] }
-  /** The plain variables, without those that only unselected services name. */
+  /** The non-secret variables. Variables are left out if all the services that use them are excluded by `--only`. */
   readonly variables: Texts
   readonly secretVariables: StackSpec['secretVariables']
-  /** The services as they shall be, except that a secret's name lacks its generation and a tag its digest. */
+  /**
+   * The desired service specs. Secret names still lack their version suffix (such as `_v2`), and image tags
+   * are not yet resolved to digests.
+   */
   readonly services: readonly (StackService & { readonly comparable: ComparableService })[]
   /** The networks that the stack creates. */
   readonly networks: Stack['networks']
-  /** The marks of the volumes' drivers and options, by name. */
+  /** For each named volume, a hash of its driver and driver options. */
   readonly volumes: Texts
-  /** The marks of all values in `comparable` and `volumes`. */
+  /** All hashes that stand in for values in the services' `comparable` specs and in `volumes`. */
   readonly marks: readonly string[]
   readonly secrets: readonly ManagedObject[]
-  /** Each name ends with a digest of the content. */
+  /** The configs to create. Each config's name ends with a hash of its content. */
   readonly configs: readonly ManagedObject[]
-  /** The networks, secrets and configs that must exist already, as `network NAME`. Neither this stack nor an earlier one creates them. */
+  /**
+   * The networks, secrets and configs that must already exist, because neither this stack nor an earlier stack in the playbook
+   * creates them. Each entry is a kind and a name, such as `network proxy`.
+   */
   readonly external: readonly string[]
-  /** An unused secret, which records that the playbook has deployed the stack, and with which logins. Undefined for part of a stack. */
+  /**
+   * A swarm secret that no service uses. It records that this playbook has deployed the stack, and with which registry logins.
+   * Undefined if `--only` selects a part of the stack.
+   */
   readonly receipt: ManagedObject | undefined
 }
 
-/** A swarm allows 64 characters, and a generation or a digest follows. */
+/**
+ * A swarm allows 64 characters in the name of a secret or config. Leave room for the version number or hash that runbook appends.
+ */
 const MAX_NAME_LENGTH = 54
 
 export function getStackFolder(stack: string): string {
@@ -63,7 +78,7 @@ export function getComposeFolder(stack: string): string {
   return `${getStackFolder(stack)}/files`
 }
 
-/** Returns the text that stands for a secret variable's value in a wanted service. */
+/** Returns the placeholder that replaces the value of a secret variable when the Compose files are parsed. */
 export function formatPlaceholder(variable: string): string {
   return `‹secret:${variable}›`
 }
@@ -73,7 +88,10 @@ export const splitAtPlaceholders = (text: string): readonly string[] => text.spl
 const internedSpecsByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
 const internedByCopy = new WeakMap<StackSpec, StackSpec>()
 
-/** Plans copy specs, and what is read from them is cached by identity. */
+/**
+ * Parsed Compose files are cached with the `StackSpec` object as the key, but planning makes many copies of that object. This
+ * returns one shared object for all equivalent copies, so that they hit the cache.
+ */
 export function internAsParseCacheKey(spec: StackSpec): StackSpec {
   return internedByCopy.getOrInsertComputed(spec, () => {
     const irrelevantToParsing = { pins: undefined, keepsReleasedValues: undefined, release: undefined }
@@ -85,7 +103,10 @@ export function internAsParseCacheKey(spec: StackSpec): StackSpec {
 
 const variantsBySpec = new WeakMap<StackSpec, Map<string, StackSpec>>()
 
-/** The readings of Compose files are cached by a spec's identity, so equal variants are one object. */
+/**
+ * Creates a modified `StackSpec` once per `key`, and returns the same object afterwards. This matters because parsed Compose
+ * files are cached by object identity.
+ */
 export function internSpecVariant(spec: StackSpec, key: string, create: () => StackSpec): StackSpec {
   const variants = variantsBySpec.getOrInsertComputed(spec, () => new Map())
   return variants.getOrInsertComputed(key, create)
@@ -93,7 +114,10 @@ export function internSpecVariant(spec: StackSpec, key: string, create: () => St
 
 const readingsBySpec = new WeakMap<StackSpec, ReturnType<typeof readStack>>()
 
-/** Reads the files as the manager's Docker client does. If its version is unknown, tries that of the engine, then the latest. */
+/**
+ * Parses the Compose files by the rules of the Docker CLI on the manager. If the CLI's version is unknown, the engine's version
+ * is tried first, and then the latest version.
+ */
 export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnType<typeof readStack> {
   const readAsClient = (client: string) =>
     readStack({
@@ -130,7 +154,7 @@ export function findNamedFile({ namedFiles }: StackSpec, path: string | undefine
 
 const stacksBySpec = new WeakMap<StackSpec, DeclaredStack>()
 
-/** @throws if Docker would refuse the Compose files, which the rules report first */
+/** @throws if the Compose files are invalid. Playbook validation normally reports that before this function is called. */
 export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
   return stacksBySpec.getOrInsertComputed(internAsParseCacheKey(spec), () => {
     const wholeStack = findValidStack(topology, spec)
@@ -168,7 +192,9 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
   })
 }
 
-/** Lists the references of the secrets that a stack's containers can read, as files or in their environment. */
+/**
+ * Lists the playbook secrets, such as `env:DB_PASSWORD`, that a stack's containers can read from files or from their environment.
+ */
 export function listStackSecrets(topology: Topology, spec: StackSpec): readonly string[] {
   const contents = readDeclaredStack(topology, spec).secrets.map(({ content }) => content)
   const values = [...contents, ...Object.values(spec.secretVariables)]
@@ -181,7 +207,7 @@ function buildUnusedSecretRecordingLogins(stack: StackSpec): ManagedObject {
   return { key: notInComposeFiles, name: `${stack.name}_runbook`, labels: {}, content: registryLogins }
 }
 
-/** Lists the names of the secrets and configs, and the entries of the environments, that these services use. */
+/** Lists the secret names, config names and environment entries of the given services. */
 function listUsedObjects(services: Stack['services']) {
   const containers = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec)
   return {
@@ -191,7 +217,7 @@ function listUsedObjects(services: Stack['services']) {
   }
 }
 
-/** Reduces a stack and its variables to what the selected services need. */
+/** Removes everything from a stack that the services selected by `--only` do not need, including unused variables. */
 function selectServices({ selected, variables, secretVariables }: StackSpec, wholeStack: Stack) {
   if (selected === undefined) return { stack: wholeStack, omitted: {}, variables, secretVariables }
   const services = wholeStack.services.filter(({ name }) => selected.includes(name))
@@ -207,7 +233,7 @@ function selectServices({ selected, variables, secretVariables }: StackSpec, who
       secrets: wholeStack.secrets.filter(secret => !secrets.includes(secret)).map(({ key }) => key),
       configs: wholeStack.configs.filter(config => !configs.includes(config)).map(({ key }) => key),
     },
-    // A variable that no service uses may be needed by another section, such as `networks`.
+    // Keep a variable that no service uses at all, since another section of the Compose file, such as `networks`, may need it.
     variables: filterByName(
       variables,
       name => isUsedBy(services, name) || !isUsedBy(wholeStack.services, name),
@@ -251,7 +277,10 @@ function referToFile({ files }: StackSpec, path: string | undefined): Value | un
   return { secret: `${EXACT_FILE}${isAbsolute(path) ? path : join(dirname(files[0]?.path ?? ''), path)}` }
 }
 
-/** Returns the configs by the names that Docker would give them. */
+/**
+ * Returns the configs that runbook creates. The map's key is the name that `docker stack deploy` would give
+ * the config, without a hash.
+ */
 function listManagedConfigs(spec: StackSpec, { configs }: Stack): ReadonlyMap<string, ManagedObject> {
   return new Map(
     configs.flatMap(config => {
@@ -283,7 +312,10 @@ export function shortenName(name: string): string {
   return name.slice(0, MAX_NAME_LENGTH)
 }
 
-/** Returns an id of all but the object's content. The generations of a secret share it. */
+/**
+ * Returns a hash of the name and settings of a secret or config, but not of its content. All versions of a
+ * secret have the same hash.
+ */
 export function identifyObject({ name, labels, templateDriver = '' }: ObjectSettings): string {
   return digest([name, labels, templateDriver]).slice(0, 12)
 }

@@ -22,21 +22,26 @@ import {
 import { configScript, deployScript, OWNER_LABEL, removeScript, secretScript } from './scripts.ts'
 import { toVariablesEnv } from './liveStack.ts'
 
-/** An image with its digest, and the place in a Compose file that gets it. */
+/** An image name with its digest, and the position in a Compose file at which it replaces the original image name. */
 type Pin = StackService['imageAt'] & { readonly image: string }
 
 export interface Deployment {
   readonly pins: readonly Pin[]
   readonly isPruning: boolean
-  /** Old secrets and configs to remove first. Neither a service nor a kept release has them. */
+  /**
+   * Outdated secrets and configs to remove before deploying. No service uses them, and no release in the
+   * rollback history needs them.
+   */
   readonly unused: readonly string[]
-  /** The existing configs to use in place of new ones, by runbook's names for those. */
+  /**
+   * Existing configs to reuse instead of creating new configs. Maps the name that runbook would have chosen to the existing name.
+   */
   readonly adoptedConfigs?: Texts
   /** Numbers of replicas that replace those of the Compose files, by service. */
   readonly replicas?: { readonly [service: string]: Value }
-  /** True if a registry is down, so that Docker's client shall not ask it. */
+  /** True if an image registry is down. `docker stack deploy` then runs with `--resolve-image=never`. */
   readonly isOffline?: boolean
-  /** Edits a Compose file last. For a part of a stack, the text is JSON. */
+  /** A final edit to apply to each Compose file. If only a part of the stack is deployed, `text` is JSON instead of YAML. */
   readonly editFile?: (text: string, path: string) => string
 }
 
@@ -61,7 +66,10 @@ export function buildDeployOps(
   return [...ops, deployOp, ...receiptOps]
 }
 
-/** Returns the ops before and after `deployScript`, its environment, and its arguments behind the folder. */
+/**
+ * Returns what is needed to run `deployScript`: the operations that come before it (`ops`) and after it (`receiptOps`), its
+ * environment, and its arguments except for the first.
+ */
 export function prepareDeployment(
   playbook: string,
   spec: StackSpec,
@@ -127,7 +135,7 @@ export function prepareDeployment(
   }
 }
 
-/** The calling script sets this variable. */
+/** The path of the `env` program. deploy.sh sets this shell variable. */
 const PATH_OF_ENV_PROGRAM = '"$env"'
 
 /**
@@ -144,14 +152,16 @@ function renderEnvWrapper(names: readonly string[], { secretVariables }: Declare
 }
 
 /**
- * Puts the digests into a Compose file's text. A further file cannot do this: Docker's client would merge each service with
- * it, and then keep only one of the ports that have the same number, such as 53/tcp and 53/udp.
+ * Replaces the image names in a Compose file's text with names that include a digest. An override file cannot
+ * be used for this: when the Docker CLI merges two definitions of a service, it keeps just one port per
+ * number, so either 53/tcp or 53/udp would be lost.
  */
 export function pinImages(text: string, pins: readonly Pin[]): string {
   const edits = new Map(pins.map(({ start, end, image }) => [start, { end, value: image }]))
   if (edits.size > 0 && text.includes('&')) {
     const document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' })
-    // An alias of an image that is used as something else, such as a variable, keeps the tag.
+    // An image name may have a YAML anchor whose alias is used elsewhere, such as in an environment variable. Replace such an
+    // alias with the original text, so that it does not get the digest.
     visit(document, {
       Alias(_, alias, ancestors) {
         const [target, pair] = [alias.resolve(document), ancestors.at(-1)]
@@ -173,9 +183,12 @@ export function pinImages(text: string, pins: readonly Pin[]): string {
 const nameReplicasVariable = (index: number): string => `RUNBOOK_REPLICAS_${index}`
 
 /**
- * Leaves the unselected services out of a Compose file, lets the `scaled` ones take their replicas from variables, gives the
- * `stopped` ones none, and adds the `pins` to the constraints.
- * An edited file is JSON, since a service that is left out may have an anchor that others use.
+ * Edits the services in a Compose file:
+ * - Services that `--only` does not select are removed.
+ * - Services in `scaled` take their replica count from a variable.
+ * - Services in `stopped` get 0 replicas.
+ * - Services in `pins` get a constraint for their node.
+ * The result is JSON, because a removed service may define a YAML anchor that other services use.
  */
 function editServices(
   text: string,
@@ -215,7 +228,10 @@ function addLabels(labels: unknown, added: Texts): unknown {
     : { ...(labels as object | undefined), ...added }
 }
 
-/** Renders the Compose file that leads to runbook's configs and secrets. The manager appends the secrets, whose names it chooses. */
+/**
+ * Renders an extra Compose file that points the stack at the configs and secrets that runbook has created. The file ends with an
+ * empty `secrets:` section, which a script on the manager fills in, because that script chooses the secrets' names.
+ */
 function renderExternalConfigsFile(declared: DeclaredStack, existingConfigNames: Texts): string {
   const { version, configs, secrets } = declared
   const nameInSwarm = (name: string): string => getOwn(existingConfigNames, name) ?? name

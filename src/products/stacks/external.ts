@@ -24,7 +24,10 @@ export const absentFact: Fact<readonly string[]> = {
   },
 }
 
-/** Returns the query for the external objects of all stacks, if there are any. */
+/**
+ * Returns the query that finds out which external networks, secrets and configs are missing from the swarm.
+ * Returns undefined if no stack refers to any.
+ */
 export function absentQuery(topology: Topology, manager: HostName) {
   const all = (topology.stacks ?? []).flatMap(spec => readDeclaredStack(topology, spec).external)
   return all.length === 0 ? undefined : factQuery(absentFact, manager, { objects: [...new Set(all)].sort() })

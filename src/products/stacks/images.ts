@@ -12,15 +12,20 @@ type Lookups = {
   /** True if there are no `problems`. */
   readonly found: boolean
   readonly digests: Texts
-  /** Why a registry gave no digest, by image. */
+  /** For each image whose digest could not be looked up, the error message. */
   readonly problems: Texts
 }
 
 type ImagesArgs = { readonly images: readonly string[]; readonly logins: StackSpec['logins'] }
 
-/** The lookups that run at once with one login. The images of a batch share one `curl`. */
+/**
+ * Maximum number of parallel `curl` processes for each registry login. Each process looks up a batch of images one after another.
+ */
 const MAX_BATCHES = 8
-/** A lookup may take 20 seconds, so a command with this many ends within its time limit even if the registry is silent. */
+/**
+ * Maximum number of images per query. Each lookup may take 20 seconds, so five lookups per `curl` process still fit into the
+ * query's timeout when the registry does not respond.
+ */
 const MAX_SHARED_IMAGES = 5 * MAX_BATCHES
 
 export function getRegistryName(image: string): string {
@@ -66,7 +71,10 @@ export const imagesFact: Fact<Lookups> = {
     Object.entries(answer?.problems ?? {}).map(([image, why]) => `${image} cannot be looked up: ${why}`)[0],
 }
 
-/** Lets stacks share their lookups if they use the same registries and logins, so that a silent registry holds up no other stack. */
+/**
+ * Combines the digest lookups of several stacks into shared queries. Stacks share a query only if they use the same registries
+ * and logins, so that an unresponsive registry does not delay stacks that do not use it.
+ */
 function assignLookupsToSharedBatches(queries: readonly ImagesArgs[]): readonly ImagesArgs[] {
   const lastBatchBySource = new Map<string, { images: string[]; logins: ImagesArgs['logins'] }>()
   return queries.map(({ images, logins }) => {
@@ -84,7 +92,7 @@ function assignLookupsToSharedBatches(queries: readonly ImagesArgs[]): readonly 
   })
 }
 
-/** Returns the query for the images that have no digest in the Compose files, if there are any. */
+/** Returns the query that resolves a stack's image tags to digests, or undefined if no image needs to be resolved. */
 export function imagesQuery(
   { logins, lacksSecrets }: StackSpec,
   { services }: DeclaredStack,

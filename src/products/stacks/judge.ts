@@ -30,7 +30,7 @@ export interface Task {
 
 export interface Circumstances {
   readonly nowMs: number
-  /** Time of the stack's last deployment or rollback. Crashes before it belong to another release. */
+  /** Time of the stack's last deployment or rollback. Earlier crashes are not blamed on the current release. */
   readonly deployedMs: number
   /** True if the service has run before: it was only stopped, or a restore has created it again. */
   readonly hasRunBefore?: boolean
@@ -47,9 +47,8 @@ export interface Failure {
 
 export interface Verdict {
   readonly state: ServiceState
-  /** Why the service is failing, crash-looping or unplaceable. */
   readonly failure?: Failure | undefined
-  /** Set if the swarm has rolled the last update back. The other members then describe the spec before it. */
+  /** Set if the swarm has rolled back the last update. The other fields then describe the restored spec. */
   readonly rollback?: Failure | undefined
   readonly wanted: number
   readonly finished: number
@@ -57,11 +56,13 @@ export interface Verdict {
   readonly running: readonly Task[]
   /** The healthy tasks that an update has not replaced yet. */
   readonly older: readonly Task[]
-  /** Number of tasks that are up, but have not yet outlived a crashed predecessor. In a crash loop, only those past `WATCH_MS`. */
+  /**
+   * Number of restarted tasks that are up, but too briefly to be called healthy. In a crash loop, a task counts after `WATCH_MS`.
+   */
   readonly restarted: number
-  /** The tasks that run, or are about to. */
+  /** The tasks that are running or starting. */
   readonly live: readonly Task[]
-  /** The ended tasks that leave the service short, because the swarm does not restart them. */
+  /** The tasks that have ended and that the swarm will not restart, so that the service is missing replicas. */
   readonly abandoned: readonly Task[]
   /** The newest error of a task that is not healthy. */
   readonly error?: string | undefined
@@ -69,46 +70,46 @@ export interface Verdict {
   readonly isSteady: boolean
   /** True if a task has crashed or the update is paused, so that waiting alone may not help. */
   readonly mayNotRecoverAlone: boolean
-  /** True while older tasks serve and a new one is not healthy. Each further update would stop one more of the older ones. */
+  /** True if old tasks still serve, but a new task is unhealthy. Every further update would stop another old task. */
   readonly isStalled: boolean
   /** True while the swarm updates the service or rolls it back, and no new task has failed. */
   readonly isMoving: boolean
   /**
-   * True if the new tasks are sound, but the swarm does not finish the update: a surplus task of `start-first` stays and may hold
-   * the last place, or a passing clash of host ports has paused it.
+   * True if the new tasks are healthy, but the swarm does not finish the update. Either `start-first` has left an extra task
+   * running, which may use up the last free capacity, or a temporary conflict over a host port has paused the update.
    */
   readonly isJammed: boolean
-  /** True if a `start-first` update could jam now: slots hold two places, or the swarm restarts tasks that it is about to replace. */
+  /** True if a `start-first` update could get stuck now, because a replica has two tasks or the swarm is restarting old tasks. */
   readonly mayJam: boolean
-  /** The first action of a deployment: wait for the end of the swarm's update, or revert the service to the spec of its older tasks. */
+  /** What to do before the next deployment: wait for the running update, or revert to the spec of the old tasks. */
   readonly beforeUpdate?: 'wait' | 'revert' | undefined
 }
 
-/** A replica of the service, or its place on one node, with the task that fills it in this release. */
+/** A slot is one replica of a service, or for a global service one node. `task` is the slot's task with the current spec. */
 interface Slot {
   readonly state: 'running' | 'finished' | 'starting' | 'abandoned' | 'outdated'
   readonly task: Task | undefined
-  /** True if another task beside `task` has a place, or waits for one with the present spec. */
+  /** True if the slot has a second task, which is either assigned to a node, or pending with the current spec. */
   readonly hasSurplus: boolean
   /** The latest unbroken series of crashes, the newest first. */
   readonly allCrashes: readonly Task[]
-  /** The part of `allCrashes` whose tasks began after the last deployment. */
+  /** The crashes in `allCrashes` of tasks that were created after the last deployment. */
   readonly crashes: readonly Task[]
 }
 
-/** Time for which a swarm watches an updated task. A container without a health check is `running` even if it is about to crash. */
+/** How long a swarm monitors an updated task. Without a health check, a task counts as `running` even just before it crashes. */
 const WATCH_MS = 5_000
-/** Time for which a new service is watched. A swarm does not watch it at all, and no earlier release has shown that it can run. */
+/** How long runbook monitors a newly created service. The swarm monitors only updates, and a new service has never run before. */
 const NEW_SERVICE_WATCH_MS = 15_000
 /** Number of crashes that make a loop. A new service may crash while it waits for another, since a swarm starts them in no order. */
 const MAX_CRASHES = 3
-/** Total lifetime from which two crashes are a loop already, since waiting for a third would hold up the release. */
+/** Two crashes count as a crash loop if the two tasks together ran this long. Waiting for a third would delay the release. */
 const SLOW_LOOP_MS = 20_000
-/** Longest lifetime of a task that crashed while starting. The successor of such a task must outlive it to count as healthy. */
+/** A crash within this time is a crash on startup. The next task must run longer than the crashed task to count as healthy. */
 const EARLY_CRASH_MS = 60_000
 /** Age from which a crash no longer counts towards a crash loop. */
 const CRASH_MEMORY_MS = 900_000
-/** Longest time for which a task that is stopping holds back the report of a failure. */
+/** Maximum time to wait for a task to finish stopping before a failure is reported. */
 const MAX_STOP_WAIT_MS = 20_000
 const DEFAULT_STOP_NANOSECONDS = 10e9
 const MEETS_NO_CONSTRAINTS = /\(scheduling constraints not satisfied on \d+ nodes?\)/
@@ -138,7 +139,8 @@ export function judgeService(
   const wanted = spec.Mode.Replicated?.Replicas ?? spec.Mode.ReplicatedJob?.TotalCompletions ?? slots.length
   const isComplete = running.length + finished.length >= wanted && live.length === running.length
   const isDone = isComplete && !isUpdating
-  // A task keeps its old placement if its node still fits, so that difference counts only during an update.
+  // The swarm keeps a task with outdated constraints if its node meets the new ones. So compare constraints
+  // only during an update.
   const isReplaceable = (task: Task): boolean =>
     !hasTemplateOf(spec, task) || ((isUpdating || isPaused) && !hasPlacementOf(spec, task))
   const older = isComplete ? [] : live.filter(task => isUp(task) && isReplaceable(task))
@@ -147,7 +149,7 @@ export function judgeService(
   const hasEndedTask = crashes.length + abandoned.length > 0
   const isStalled = older.length > 0 && unhealthySlots.length > 0
   const isMoving = (isUpdating || older.length > 0) && !isPaused && !hasEndedTask && !unplacedTask
-  // The swarm updates the slots in random order, and waits for each new task without a limit.
+  // An extra task can block the update forever: the swarm updates slots in random order, and waits for each without a timeout.
   const isBlockedBySurplus =
     slots.some(({ state, hasSurplus }) => state === 'running' && hasSurplus) &&
     (unplacedTask !== undefined || (!isMoving && live.every(isUp)))
@@ -162,13 +164,13 @@ export function judgeService(
     const isReplacing = isMoving && older.length + unhealthySlots.length > 0
     if (isReplacing && updateState === 'rollback_started') return 'wait'
     if (isStalled && updatedTasks.length === 0) return 'revert'
-    // A slot with an old and a new task holds two places, and the next update would need a third.
+    // A slot with both an old and a new task counts twice towards the limit per node, and another update would add a third task.
     if (!mayRunOutOfPlaces(spec) || older.length === 0) return undefined
     if (isReplacing) return 'wait'
     return live.length > wanted ? 'revert' : undefined
   }
   const tasksOfRelease = tasks.filter(task => beganSinceDeployment(task, circumstances))
-  /** The swarm's own message names only the id of the task at which it has paused or rolled back. */
+  /** Explains why the swarm has paused or rolled back an update. The swarm's own message gives just a task id. */
   const explainHalt = (problem: string): Failure => {
     const task =
       tasksOfRelease.find(one => isCrash(spec, one, circumstances)) ??
@@ -184,7 +186,7 @@ export function judgeService(
     const crash = seriousCrashes[0] ?? abandoned[0]
     const taskWithoutImage = crashes.find(lacksImage)
     const lastCrashOfLoop = unhealthySlots.find(slot => isCrashLoop(slot, circumstances))?.allCrashes[0]
-    // The swarm may have begun to replace the next task before it paused. Until that has stopped, the damage is not known.
+    // The swarm may have begun to stop the next task before it paused. Wait until that task is gone to see the full damage.
     if (isPaused && tasks.some(task => isStopping(task, circumstances))) return { state: 'starting' }
     if (isPaused && crash)
       return reportFailure('failing', 'has failed, and the swarm has paused its update', crash)
@@ -260,7 +262,7 @@ function judgeSlot(spec: ServiceSpec, tasks: readonly Task[], circumstances: Cir
 }
 
 /**
- * Drops a slot's tasks that were replaced long ago. Their `UpdatedAt` does not tell: it is renewed when their node reconnects.
+ * Drops the tasks of a slot that were replaced long ago. This uses `CreatedAt`, since `UpdatedAt` changes when a node reconnects.
  * @param tasks the newest first
  */
 function listRecentTasks(tasks: readonly Task[], { nowMs }: Circumstances): readonly Task[] {
@@ -281,7 +283,7 @@ export const isJob = ({ Mode }: ServiceSpec): boolean => (Mode.ReplicatedJob ?? 
 
 export const startsFirst = ({ UpdateConfig }: ServiceSpec): boolean => UpdateConfig?.Order === 'start-first'
 
-/** True if an update needs spare places, and a host port or `max_replicas_per_node` limits them. */
+/** True if an update may find no room for new tasks: it uses `start-first`, and the number of tasks per node is limited. */
 export const mayRunOutOfPlaces = (spec: ServiceSpec): boolean =>
   startsFirst(spec) && getTasksPerNode(spec) !== undefined
 
@@ -299,7 +301,7 @@ export function isAlwaysRestarted(spec: ServiceSpec): boolean {
 function willNotBeRestarted(spec: ServiceSpec, { DesiredState, Status }: Task): boolean {
   const { condition, isLimited } = readRestartPolicy(spec)
   const forbidsRestart = condition === 'none' || (condition === 'on-failure' && Status.State === 'complete')
-  // The swarm creates a successor in the moment in which it gives a task up.
+  // When the swarm restarts a task, it creates the replacement at once. So a shut-down last task means that it has given up.
   const hasUsedUpAttempts = isLimited && DesiredState === 'shutdown'
   return forbidsRestart || hasUsedUpAttempts
 }
@@ -308,7 +310,7 @@ export function hasHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec)
   return ContainerSpec.Healthcheck !== undefined && ContainerSpec.Healthcheck.Test?.[0] !== 'NONE'
 }
 
-/** True if exit code 0 means that the work is done. A port or a health check shows a server, which must keep running. */
+/** True if exit code 0 means that the service is done. A port or a health check indicates a server, which must keep running. */
 export function mayFinish(spec: ServiceSpec): boolean {
   const isServer = hasHealthCheck(spec) || (spec.EndpointSpec?.Ports ?? []).length > 0
   return isJob(spec) || (readRestartPolicy(spec).condition !== 'any' && !isServer)
@@ -328,7 +330,7 @@ function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boole
 const wasEndedByEngine = ({ Status: { Err = '' } }: Task): boolean =>
   hasMessage('noContainer', Err) || hasMessage('swarmInactive', Err)
 
-/** True if the only crash was a clash of host ports. The swarm reuses an evicted task's port while its container may still run. */
+/** True if the slot's only crash was a port conflict. The swarm may reuse an evicted task's port before its container stops. */
 const hasOnlyPortClash = ({ crashes }: Slot): boolean =>
   crashes.length === 1 && /port is already allocated/.test(crashes[0]?.Status.Err ?? '')
 
@@ -339,11 +341,14 @@ const listEarlyCrashLifetimesMs = (crashes: readonly Task[]): readonly number[] 
     .map(({ CreatedAt, UpdatedAt }) => Date.parse(UpdatedAt) - Date.parse(CreatedAt))
     .filter(lifeMs => lifeMs <= EARLY_CRASH_MS)
 
-/** Returns the uptime that a task needs after these crashes. A task that has run for less may be about to crash too. */
+/** Returns how long a task must run to count as healthy: as long as the longest-lived predecessor that crashed on startup. */
 const getRequiredUptimeMs = (crashes: readonly Task[]): number =>
   Math.max(-Infinity, ...listEarlyCrashLifetimesMs(crashes))
 
-/** True after several crashes since the deployment, or after slow crashes of which the last came since the deployment. */
+/**
+ * A crash loop is `MAX_CRASHES` crashes since the deployment, or two or more crashes of tasks that together ran longer than
+ * `SLOW_LOOP_MS`. In the second case, the latest crash must have happened after the deployment.
+ */
 function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstances): boolean {
   const lifetimesMs = listEarlyCrashLifetimesMs(allCrashes)
   const isSlowLoop = lifetimesMs.length > 1 && lifetimesMs.reduce((sum, ms) => sum + ms) > SLOW_LOOP_MS
@@ -351,13 +356,16 @@ function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstance
   return crashes.length >= MAX_CRASHES || (isSlowLoop && hasCrashedSinceDeployment)
 }
 
-/** True if clients get answers from a slot's task. A series of engine restarts can look like a crash loop, and leaves a sound task. */
+/**
+ * True if a slot's task answers clients. Repeated restarts of Docker can look like a crash loop although the task is fine, so a
+ * task in a crash loop counts after it has run for `WATCH_MS`.
+ */
 function isServing(slot: Slot, circumstances: Circumstances): boolean {
   if (slot.task === undefined || !isUp(slot.task)) return false
   return !isCrashLoop(slot, circumstances) || getUptimeMs(slot.task, circumstances) >= WATCH_MS
 }
 
-/** True if a slot's task has run for the service's `monitor` time, after it has outlived the crashes before it. */
+/** True if a slot's task has run for the service's `monitor` time, and clearly longer than its predecessors that crashed. */
 function hasRunLongEnough(service: Service, slot: Slot, circumstances: Circumstances): boolean {
   const { state, task, allCrashes } = slot
   const hasNothingToWatch = state !== 'running' || task === undefined
@@ -389,7 +397,7 @@ function describeEnd(spec: ServiceSpec, { Status: { State, Err } }: Task): strin
   return `its task ended with exit code 0${hasHealthCheck(spec) ? ', as it may when its health check fails' : ''}`
 }
 
-/** Compares the members of a task's spec for which a swarm replaces the task wherever it runs. */
+/** True if a task has the service's current template. Placement is ignored, since changing it does not always replace a task. */
 function hasTemplateOf({ TaskTemplate }: ServiceSpec, { Spec }: Task): boolean {
   const serialize = (template: object) => canonicalJson({ ...template, Placement: null, Runtime: null })
   return serialize(TaskTemplate) === serialize(Spec)
@@ -403,15 +411,18 @@ function getStopGraceMs({ TaskTemplate }: ServiceSpec): number {
   return Number(TaskTemplate.ContainerSpec['StopGracePeriod'] ?? DEFAULT_STOP_NANOSECONDS) / 1e6
 }
 
-/** True while a task shuts down. The time is limited: grace periods may be long, and a task on a dead node stays `running`. */
+/**
+ * True while a task shuts down, up to `MAX_STOP_WAIT_MS`. Grace periods may be long, and a task on a dead node stays `running`.
+ */
 function isStopping(task: Task, { nowMs }: Circumstances): boolean {
   const isOverdue = nowMs - Date.parse(task.UpdatedAt) > MAX_STOP_WAIT_MS
   return task.DesiredState === 'shutdown' && task.Status.State === 'running' && !isOverdue
 }
 
 /**
- * Finds a task of the present spec that has no node. Older ones are about to be replaced.
- * A task that is stopping may still hold the port or the memory that its successor needs, but it makes no node meet a constraint.
+ * Finds a task with the current spec for which the swarm finds no node. Tasks with an older spec are about to be replaced anyway.
+ * A stopping task may still hold a port or memory that the new task needs, so the new task gets extra time. It gets no extra time
+ * if no node meets its constraints, because waiting cannot change that.
  */
 function findUnplacedTask(
   spec: ServiceSpec,

@@ -32,41 +32,49 @@ import { ownedScript, servicesScript } from './scripts.ts'
 import { imitateServicesScript } from './shortcuts.ts'
 
 export type LiveStack = Json & {
-  /** A secret with the wanted content is named without its generation. */
+  /**
+   * The deployed services. If a secret has the desired content, its name appears here without its version suffix, such as `_v2`.
+   */
   readonly services: { readonly [name: string]: ComparableService }
   /** Services that the Compose files do not have. */
   readonly extra: readonly string[]
   /** Secrets and configs that do not exist with the wanted content, as `secret NAME` or `config NAME`. */
   readonly missing: readonly string[]
-  /** Secrets and configs that runbook has created and that are no longer wanted, in the same form. */
+  /** Secrets and configs that runbook has created, but that the stack no longer needs, as `secret NAME` or `config NAME`. */
   readonly old: readonly string[]
-  /** The objects in `old` that no service of the stack uses. */
+  /** The secrets and configs in `old` that no service of the stack still uses. */
   readonly unused: readonly string[]
-  /** The configs of `docker stack deploy` that have a wanted content, by runbook's name for it. `services` has that name. */
+  /**
+   * Configs that were created by `docker stack deploy` and already have the desired content, so they can be reused. Maps the name
+   * that runbook would give the config to its actual name. The specs in `services` use runbook's name.
+   */
   readonly adoptedConfigs?: Texts
   readonly pins?: { readonly [service: string]: { readonly constraint: string } | null }
-  /** The networks that the stack has created. */
+  /** The settings of the stack's own networks, as they exist in the swarm. */
   readonly networks?: { readonly [name: string]: NetworkSettings }
-  /** The marks of the drivers and options with which the services mount their volumes, by name. */
+  /** For each named volume that the services mount, a hash of its driver and driver options. */
   readonly volumes?: Texts
 }
 
 type ServicesArgs = {
   readonly stack: string
   readonly services: readonly string[]
-  /** The wanted secrets by id. The first is the receipt, if the whole stack is wanted. */
+  /**
+   * The secrets that the stack should have. Unless `--only` is used, the first is the unused secret that marks the stack as
+   * deployed by this playbook (`DeclaredStack.receipt`).
+   */
   readonly secrets: readonly { readonly id: string; readonly name: string; readonly content: Value }[]
   readonly configs: readonly string[]
-  /** The marks of all wanted values. */
+  /** The hashes of all values in the desired specs, separated by spaces. */
   readonly marks: string
   readonly variables: StackSpec['secretVariables']
-  /** The wanted entries of environments that have a secret variable. */
+  /** The desired environment entries that contain a secret variable, such as `DB_PASSWORD=‹secret:password›`. */
   readonly templates: readonly string[]
-  /** True if the secrets' contents and the secret variables are left out, so that any value passes. */
+  /** True if the values of the secrets are not available. Whatever value is deployed then counts as correct. */
   readonly lacksSecrets?: true
-  /** The replica counts to assume for services that an autoscaler controls, by service. */
+  /** For each autoscaled service, the replica count to report in place of the actual count. */
   readonly replicas?: { readonly [name: string]: number }
-  /** Limits `old` to these secrets and configs. */
+  /** If set, the `old` list in the result includes only these secrets and configs. */
   readonly among?: readonly string[]
 }
 
@@ -114,7 +122,10 @@ export const servicesFact: Fact<LiveStack> = {
   },
 }
 
-/** Returns the networks' names by ID. The swarm's own `host` and `bridge` are in no list, but in the third and fourth line. */
+/**
+ * Returns a map from network ID to name. Docker's network list omits the swarm-scoped `host` and `bridge` networks, so the script
+ * prints them separately, on its third and fourth line.
+ */
 export function readNetworkNames(listedNetworks: readonly Json[], scriptOutput: readonly string[]): Texts {
   const [_serviceList, _networkList, hostNetwork, bridgeNetwork] = scriptOutput
   const builtInNetworks = [hostNetwork, bridgeNetwork].flatMap(json => json ?? []).map(parseJson)
@@ -203,16 +214,22 @@ function describeLiveStack(
   }
 }
 
-/** @param row the words of a config's digest and spec */
+/**
+ * Parses an output line that was split at spaces. It has the SHA-256 of a config's content, followed by the
+ * config's spec as JSON.
+ */
 function parseConfigRow([contentSha256 = '', ...jsonWords]: readonly string[]) {
   const { Name: name, Labels } = JSON.parse(jsonWords.join(' ')) as { Name: string; Labels: Texts }
   const { [STACK_LABEL]: _, ...labels } = Labels
   return { name, labels, contentSha256 }
 }
 
-/** Maps the wanted names to the configs that would get these names if runbook created them. */
+/**
+ * Finds existing configs that can be reused, because they have the same name, labels and content as a desired config. Returns a
+ * map from the desired name, which ends with a hash, to the existing name.
+ */
 function matchExistingConfigsByContent(rows: readonly string[][], wantedNames: readonly string[]): Texts {
-  // Docker's client never changes the templating of a config either.
+  // The existing config's template driver is not compared, so try both. `docker stack deploy` would not change the driver either.
   const possibleTemplateDrivers = ['', 'golang']
   const existingByWantedName = rows.map(parseConfigRow).flatMap(({ name, labels, contentSha256 }) =>
     possibleTemplateDrivers
@@ -223,7 +240,10 @@ function matchExistingConfigsByContent(rows: readonly string[][], wantedNames: r
   return Object.fromEntries(existingByWantedName)
 }
 
-/** Returns a function that marks a wanted value as the plan does, and all other values alike. */
+/**
+ * Returns a function that hides a value of a deployed service. A value that also occurs in the desired specs becomes the same
+ * hash as in the plan. Any other value becomes the word 'other'.
+ */
 function createValueHasher(
   { marks, templates, lacksSecrets }: ServicesArgs,
   encodedSecrets: readonly string[][],
@@ -244,7 +264,10 @@ function createValueHasher(
   }
 }
 
-/** True if a value has the template's text before its first secret variable and after its last. */
+/**
+ * True if `value` could be the template with its secret placeholders filled in. Only the text before the first placeholder and
+ * after the last placeholder is compared.
+ */
 function fitsTemplate(value: unknown, template: string): boolean {
   const [start = '', ...rest] = splitAtPlaceholders(template)
   return typeof value === 'string' && value.startsWith(start) && value.endsWith(rest.at(-1) ?? '')
@@ -280,7 +303,10 @@ export function servicesQuery(topology: Topology, spec: StackSpec, manager: Host
   return factQuery(servicesFact, manager, args as Json)
 }
 
-/** Returns the check that these old secrets and configs are gone. Others may have become old since, as a secret does that is rotated. */
+/**
+ * Returns the check that the outdated secrets and configs in `among` have been removed. The check ignores other objects, which
+ * may have become outdated since the plan was made, for example because a secret was rotated.
+ */
 export function buildObjectsGoneCheck(services: TypedQuery<LiveStack>, among: readonly string[]): Check {
   return { ...services, args: { ...(services.args as ServicesArgs), among } as Json, is: { old: [] } }
 }

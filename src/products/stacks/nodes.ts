@@ -28,13 +28,13 @@ const describeNode = ({ ID, Spec, Description = {} }: ApiNode) => ({
   engineLabels: Description.Engine?.Labels ?? {},
 })
 
-/** Picks the nodes that are not down from the Engine API's list. Undefined without a list. */
+/** Returns the nodes that are not down, given the response of `GET /nodes`. Returns undefined if the response is not a list. */
 export function listLiveNodes(answer: Json | undefined) {
   if (!Array.isArray(answer)) return undefined
   return (answer as unknown as ApiNode[]).filter(({ Status }) => Status?.State !== 'down').map(describeNode)
 }
 
-/** Picks the live nodes that keep their tasks. */
+/** Returns the nodes that can run tasks, which are the nodes that are neither down nor drained. */
 export function listUsableNodes(answer: Json | undefined) {
   return listLiveNodes(answer)?.filter(({ availability }) => availability !== 'drain')
 }

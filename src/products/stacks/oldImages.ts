@@ -1,8 +1,9 @@
 // The images of earlier releases, which Docker never removes.
 
 /**
- * Prints a row for each image, and then the names that have a digest. From version 29 on, the client lists untagged images only with `--all`.
- * If the names cannot be read, each row counts as tagged, which keeps more images.
+ * Prints a row for each image, followed by all names of the form NAME:TAG@DIGEST. `--all` is needed because
+ * Docker 29 and later hides untagged images by default. If the second command fails, every row is treated as
+ * tagged, which errs towards keeping images.
  */
 export const LIST_IMAGES = `docker image ls --all --digests --format '{{.ID}} {{.Repository}} {{.Tag}} {{.Digest}}' || exit
 docker image ls --all --quiet | xargs -r docker image inspect --format '{{range .RepoTags}}{{println .}}{{end}}' | grep @ || true`
@@ -10,9 +11,12 @@ docker image ls --all --quiet | xargs -r docker image inspect --format '{{range 
 const NONE = '<none>'
 
 export interface OldImage {
-  /** The name that a person knows: the tag if there is one. */
+  /** The name to show to the user: `NAME:TAG`, or `NAME@DIGEST` if the image has no tag. */
   readonly name: string
-  /** The name for `docker image rm`: the digest if there is one. In the classic store, a tag outlives the removal of its digest. */
+  /**
+   * The name to pass to `docker image rm`: `NAME@DIGEST`, or `NAME:TAG` if the image has no digest. In Docker's classic image
+   * store, removing an image by its digest leaves its tag in place.
+   */
   readonly reference: string
 }
 
@@ -22,7 +26,10 @@ function splitImage(image: string) {
   return { repository, tag, digest }
 }
 
-/** The containerd store keeps what a swarm pulls as NAME:TAG@DIGEST. It lists that tag, but knows no image by it. */
+/**
+ * Parses the output of `LIST_IMAGES`. The containerd image store saves an image that a swarm has pulled as NAME:TAG@DIGEST.
+ * `docker image ls` shows the tag, but NAME:TAG does not resolve to the image. Such an image is treated as untagged.
+ */
 function parseListing(listing: string) {
   const namesWithDigest = new Set(listing.split('\n'))
   return [...listing.matchAll(/^(\w+) (\w\S*) (\S+) (\S*)$/gm)].map(([, id, repository, tag, digest]) => ({
@@ -33,7 +40,10 @@ function parseListing(listing: string) {
   }))
 }
 
-/** Picks from the output of `LIST_IMAGES` the other images in the repositories of `released`, apart from those of `alsoKept`. */
+/**
+ * Returns the local images that can be deleted: other versions of the images in `released`, unless they are in `alsoKept`.
+ * @param listing the output of `LIST_IMAGES`
+ */
 export function listOldImages(
   listing: string,
   released: readonly string[],

@@ -1,5 +1,6 @@
-// The constraint by which runbook holds a service on the node with its data. A swarm restarts no task whose node meets a new
-// constraint (swarmkit's `IsTaskDirty`). The key is in capitals, which a swarm allows, so that it differs from the user's own.
+// A pin is a placement constraint that runbook adds to keep a service on the node that has its data. Adding it does not restart a
+// task that already runs on that node (see swarmkit's `IsTaskDirty`). A swarm ignores the case of constraint keys, so a pin is
+// spelled `NODE.HOSTNAME` to distinguish it from the user's constraints.
 import { PIN, type ServiceSpec } from './compose/spec.ts'
 
 const NAMES_NODE = /^ *node\.(hostname|id) *==/
@@ -12,12 +13,12 @@ export function findPin(spec: ServiceSpec): string | undefined {
     ?.slice(PIN.length)
 }
 
-/** True if the user's own constraints name the node. Such a service gets no pin. */
+/** True if the user's own constraints already tie the service to one node. Runbook then adds no constraint of its own. */
 export function namesNode(spec: ServiceSpec): boolean {
   return listConstraints(spec).some(one => NAMES_NODE.test(one))
 }
 
-/** Returns the spec with that pin, or with none. */
+/** Returns the spec with runbook's constraint for the node `host`. If `host` is undefined, that constraint is removed. */
 export function withPin(spec: ServiceSpec, host: string | undefined): ServiceSpec {
   const userConstraints = listConstraints(spec).filter(constraint => !constraint.startsWith(PIN))
   const constraints = host && !namesNode(spec) ? [PIN + host, ...userConstraints] : userConstraints
@@ -26,13 +27,16 @@ export function withPin(spec: ServiceSpec, host: string | undefined): ServiceSpe
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } }
 }
 
-/** Returns the spec with the pin of the live one, if that has one. */
+/** If runbook has pinned the running service (`live`) to a node, returns `spec` pinned to the same node. */
 export function withPinToSameNodeAs(live: ServiceSpec, spec: ServiceSpec): ServiceSpec {
   const host = findPin(live)
   return host === undefined ? spec : withPin(spec, host)
 }
 
-/** Begins each constraint that lasts for a node's outage. A swarm ignores the case of keys, so this differs from a pin and from the user's own. */
+/**
+ * The key of the temporary constraints that runbook adds while a node is down. A swarm ignores the case of keys, so this spelling
+ * distinguishes them from permanent pins (`NODE.HOSTNAME`) and from the user's constraints (`node.hostname`).
+ */
 export const TEMPORARY_HOSTNAME_KEY = 'NODE.hostname'
 
 export function listTemporaryConstraints({ TaskTemplate }: ServiceSpec): readonly string[] {

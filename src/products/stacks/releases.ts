@@ -1,4 +1,5 @@
-// The releases that a swarm keeps of a stack. `scripts.ts` says how they are stored.
+// Reads and writes a stack's release history. Each release is one deployment, and is stored in swarm configs
+// (see releaseRecords.sh).
 import { gunzipSync } from 'node:zlib'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg, parseKeyValueLines } from '../../os/text.ts'
@@ -16,21 +17,27 @@ import { imitateReleasesScript } from './shortcuts.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { digest } from '../../plan/canonical.ts'
 
-/** The images and variables that a release deploys. */
+/** The images and variable values with which a stack was deployed in one release. */
 export type ReleaseContent = {
-  /** The image of each service that it deploys. */
+  /** The image of each deployed service, by service name. */
   readonly images: Texts
-  /** The values of the whole stack's plain variables. */
+  /** The values of all non-secret variables of the stack, even if only some services were deployed. */
   readonly variables: Texts
-  /** The variables whose values came by `--set`, each with those assignments. */
+  /** For each variable whose value came from `--set`, the assignments on the command line, such as 'tag=1.4'. */
   readonly given: { readonly [variable: string]: readonly string[] }
-  /** What the playbook had for each variable that got its value by `--set` or by a return. Older releases do not say. */
+  /**
+   * For each variable that was overridden by `--set` or by a rollback, the value that the playbook had at that time. Absent in
+   * releases that older versions of runbook have recorded.
+   */
   readonly overridden?: Texts
-  /** A digest of the deployed specs. */
+  /** A hash of the service specs that were deployed. */
   readonly fingerprint: string
-  /** The earlier release whose specs it deploys again. */
+  /** Set for a rollback: the number of the earlier release whose specs were deployed again. */
   readonly returnsTo?: number
-  /** True if a repair has only deployed the present release again, and nobody had returned to that one. */
+  /**
+   * True if a repair has just redeployed the current release, which was not a rollback. This release is then
+   * not a rollback either.
+   */
   readonly isRepeat?: boolean
 }
 
@@ -40,13 +47,19 @@ export type Release = ReleaseContent & {
   readonly operator: string
   readonly run: string
   readonly outcome: 'unfinished' | 'done' | 'failed' | 'undone'
-  /** The reason for its failure. It is kept if the release was undone afterwards. */
+  /** Why the release failed. The reason is kept even if the release is undone later. */
   readonly reason?: string
-  /** The secrets and configs that its services had, as `secret NAME` or `config NAME`. Absent unless it has come up. */
+  /**
+   * The secrets and configs that the release's services used, as `secret NAME` or `config NAME`. Set only if
+   * the release succeeded.
+   */
   readonly objects?: readonly string[]
-  /** The commands that were started before it, each as `SERVICE: COMMAND`. */
+  /** The `beforeRelease` commands that were started for this release. `text` has the form `SERVICE: COMMAND`. */
   readonly commands?: readonly { readonly text: string; readonly hasSucceeded: boolean }[]
-  /** For each volume that was restored under this release, the images that ran when it was backed up. */
+  /**
+   * One entry for each volume that was restored while this release was current. The entry has the images that the services ran
+   * when the backup was made.
+   */
   readonly restoredImages?: readonly Texts[]
 }
 
@@ -86,7 +99,7 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
     if (Number.isNaN(number)) return []
     const [operator = '', json = ''] = unzipConfigData(config, report).split('\n')
     const content = parseOrReport<ReleaseContent>('release', json, `config ${name}`, report)
-    // Without this release, an earlier one would pass for the present one.
+    // Do not skip a damaged release, because an earlier release would then be mistaken for the current release.
     if (!content) throw new Error(`config ${name} is damaged`)
     const { images, variables, given, overridden, fingerprint, returnsTo, isRepeat } = content
     const findEndRecord = (outcome: Release['outcome']) => configs.get(`${name}_${outcome}`)
@@ -172,30 +185,39 @@ export function isInEffect({ outcome, commands = [] }: Release): boolean {
   return (outcome === 'done' || outcome === 'unfinished') && commands.every(one => one.hasSucceeded)
 }
 
-/** Returns the release whose values count: the newest that has neither failed nor been undone, and waits for no command. */
+/**
+ * Returns the current release, which is the newest release that has neither failed nor been undone. A release does not count
+ * until all its `beforeRelease` commands have succeeded.
+ */
 export function findPresentRelease(releases: readonly Release[] | null | undefined): Release | undefined {
   return releases?.find(isInEffect)
 }
 
-/** True if somebody has chosen the release's values over the playbook's, by returning to an earlier release. */
+/** True if a user has rolled the stack back to an earlier release, whose values then take precedence over the playbook's. */
 export function isRollback({ returnsTo, isRepeat }: Release): boolean {
   return returnsTo !== undefined && !isRepeat
 }
 
-/** True if the variable's value in this release came by `--set` or by a return, and not from the playbook. */
+/** True if the variable's value in this release came from `--set` or from a rollback, instead of from the playbook. */
 export function isOverridden(release: Release, name: string): boolean {
   if (release.overridden && Object.hasOwn(release.overridden, name)) return true
   return Object.hasOwn(release.given, name) || isRollback(release)
 }
 
-/** Returns what the playbook had when the present value of a variable was released over it, if the release says so. */
+/**
+ * For a variable that was overridden in this release, returns the value that the playbook had then. Undefined
+ * if that was not recorded.
+ */
 export function findOverriddenValue(release: Release | undefined, name: string): string | undefined {
   return getOwn(release?.overridden ?? {}, name)
 }
 
 /**
- * Decides between the playbook's value of a variable and the present release's. A released value `stays` until the playbook's
- * value is `edited`. `none`: nothing was released over the playbook's value.
+ * A release may have overridden a variable, by `--set` or by a rollback. Decides whether the override still applies:
+ * - `none`: the variable is not overridden.
+ * - `stays`: the playbook's value is unchanged since the override, so the override applies.
+ * - `edited`: the playbook's value was edited after the override, so the playbook wins.
+ * - `undecided`: it is unknown whether the playbook was edited before or after the override.
  */
 export function judgeReleasedValue(
   newestFirst: readonly Release[] | null | undefined,
@@ -207,12 +229,13 @@ export function judgeReleasedValue(
   if ((getOwn(present.variables, name) ?? ownValue) === ownValue) return 'none'
   const overridden = findOverriddenValue(present, name)
   if (overridden !== undefined) return overridden === ownValue ? 'stays' : 'edited'
-  // Another value in the last release from the playbook may have been edited before the present release, or after it.
+  // The release has not recorded the playbook's value, so compare with the last release that used the playbook's value. If that
+  // differs, the playbook was edited, but it is unknown whether that happened before or after the override.
   const lastFromPlaybook = newestFirst?.find(one => one.number < present.number && !isOverridden(one, name))
   return getOwn(lastFromPlaybook?.variables ?? {}, name) === ownValue ? 'stays' : 'undecided'
 }
 
-/** Returns the release to go back to: the newest done one before the current one. Undone releases are skipped. */
+/** Returns the target of a rollback: the newest successful release before the current release. Undone releases are skipped. */
 export function findPreviousRelease(releases: readonly Release[]): Release | undefined {
   const [, ...beforeCurrent] = releases.filter(({ outcome }) => outcome !== 'undone')
   return beforeCurrent.find(({ outcome }) => outcome === 'done')
@@ -225,11 +248,14 @@ export function buildRecordNewReleaseOp(stack: string, content: ReleaseContent):
   return stackScriptOp(beginScript, 'begin', [stack, CURRENT_RUN_ID, releaseToSpareFromPruning], { stdin })
 }
 
-/** Digests count only if both images have one. */
+/** Compares two image names. If only one of the names includes a digest, the digest is ignored. */
 export const isSameImage = (one: string, other: string): boolean =>
   one === other || one.startsWith(`${other}@`) || other.startsWith(`${one}@`)
 
-/** True if a restore has brought back data of another image than the service has, and its command has not succeeded since. */
+/**
+ * True if the service's `beforeRelease` command, such as a database migration, has to run again. That is the case when restored
+ * data was backed up under a different image than the current image, until the command next succeeds.
+ */
 export function isAheadOfData(newestFirst: readonly Release[], service: string): boolean {
   const image = newestFirst
     .filter(isInEffect)
@@ -263,7 +289,7 @@ export function buildRecordRestoredDataOp(
   const lines = Object.keys(beforeRelease).map(
     service => `${service}=${getOwn(images, `${name}_${service}`) ?? ''}\n`,
   )
-  // A config's name has at most 64 characters.
+  // Use a short hash of the volume's name, because this becomes part of a swarm config's name, which is limited to 64 characters.
   const record = `older${digest([volume]).slice(0, 3)}`
   return stackScriptOp(restoredScript, 'restored', [name, record], { stdin: lines.join('') })
 }

@@ -1,4 +1,4 @@
-// Uses a stack as its clients do.
+// Tests that a stack serves its users, by running the request from the stack's `client` key: a URL or a shell command.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { noMasking, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
@@ -26,7 +26,8 @@ function hasPublicName(url: string): boolean {
 
 export function toRequestArgv(request: string): readonly string[] {
   if (!URL_ALONE.test(request)) return ['sh', '-c', request]
-  // A site's certificate seldom covers an address or a private name, so no browser would test it there.
+  // Skip certificate verification for an IP address or a private host name. A site's certificate rarely covers those, and
+  // browsers would reach the site under its public name.
   const verification = hasPublicName(request) ? [] : ['--insecure']
   return ['curl', '--fail', '--silent', '--show-error', ...verification, '--location', '--globoff', request]
 }
@@ -54,7 +55,10 @@ export const requestFact: Fact<{ readonly works: boolean; readonly why?: string 
   reason: answer => answer?.why,
 }
 
-/** Returns undefined for a stack without a client. */
+/**
+ * Builds the check that the stack answers the request in its `client` key. Returns undefined if the playbook
+ * does not set that key.
+ */
 export function buildServedCheck({ name, request }: StackSpec, host: HostName) {
   if (request === undefined) return undefined
   return { ...factQuery(requestFact, host, { stack: name, request }), is: { works: true } }

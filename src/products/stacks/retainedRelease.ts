@@ -1,4 +1,4 @@
-// Compares a stack's services with the specs of a release that the swarm keeps.
+// Compares a stack's running services with the specs of an earlier release, which are saved in a swarm config.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, parseJson } from '../../os/text.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -24,7 +24,9 @@ type RetainedRelease = Json & {
   readonly kept: Services
   readonly live: Services
   readonly isDeployed: boolean
-  /** The networks, secrets and configs that the kept specs need and the swarm no longer has, as `secret NAME`. */
+  /**
+   * The networks, secrets and configs that the earlier release needs, but that no longer exist, such as `secret db_password_v1`.
+   */
   readonly gone: readonly string[]
 }
 
@@ -42,7 +44,7 @@ export const retainedReleaseFact: Fact<RetainedRelease> = {
     if (!answers) return answers
     const [services = [], networks = []] = answers
     const lines = exit.stdout.split('\n')
-    // `retainedReleaseScript` prints four lines of services and networks first.
+    // Skip the first four lines of the script's output, which hold the services and the networks.
     const [recordLine = '', ...objectLines] = lines.slice(4)
     const record = parseJson(recordLine)
     if (getProperty(record, 'Spec') === undefined)
@@ -63,7 +65,10 @@ export const retainedReleaseFact: Fact<RetainedRelease> = {
   },
 }
 
-/** Returns a function that makes services comparable. It numbers their values, since a digest could betray a weak password. */
+/**
+ * Returns a function that converts specs for comparison. It replaces each possibly secret value with a number, such as `#3`, and
+ * equal values get the same number. A hash is not used, because a weak password could be guessed from it.
+ */
 function createComparableConverter({ stack, scaled: autoscaled }: RetainedReleaseArgs, networkNames: Texts) {
   const numbersOfSecrets = new Map<string, string>()
   const hideBehindNumber = (value: unknown): string =>

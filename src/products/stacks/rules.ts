@@ -22,7 +22,7 @@ export function checkStacks(topology: Topology): readonly Finding[] {
   if (!ucp && !swarm)
     return [createFinding('RB1301', ['stacks'], 'stacks need a swarm', "add 'swarm' or 'ucp'")]
   return stacks.flatMap(spec => {
-    // The playbook's reader has reported a file that it could not read.
+    // The list is empty if a Compose file could not be read. That error was already reported when the playbook was loaded.
     if (spec.files.length === 0) return []
     const reading = readComposeFiles(topology, spec)
     if ('problems' in reading) return reading.problems.map(problem => reportInFile('RB1302', spec, problem))
@@ -85,7 +85,10 @@ function checkFiles(spec: StackSpec, { configs }: Stack): readonly Finding[] {
   ]
 }
 
-/** Limit on a service's replicas. A list of more tasks is surely longer than the 4 MiB that a query may answer. */
+/**
+ * Maximum number of replicas of a service. With more, the list of tasks would certainly exceed the 4 MiB
+ * limit on a query's output.
+ */
 const MAX_TASKS = 5_000
 
 function checkSize(spec: StackSpec, { services }: Stack): readonly Finding[] {
@@ -166,7 +169,10 @@ function checkSurprises(
   ]
 }
 
-/** Texts such as the tag `env:prod` or the address `file:data.db` are references only where a password belongs. */
+/**
+ * True if a plain variable's value looks like a secret reference, such as `env:DB_PASSWORD`. Values such as `env:prod` or
+ * `file:data.db` can be ordinary text, so they count only if the variable's name suggests a password.
+ */
 function looksLikeReference(name: string, value: string): boolean {
   const isPassword = /(PASSWORD|PASSWD|PASS|PWD|SECRET|TOKEN|KEY)$/i.test(name)
   return /^env:[A-Z_][A-Z\d_]*$/.test(value) || (isPassword && /^(env|file|cmd|prompt):./.test(value))

@@ -13,7 +13,7 @@ export const OWNER_LABEL = 'runbook.playbook'
 /** The label of the configs in which a swarm keeps a stack's releases. Its value is the stack's name. */
 export const RELEASE_LABEL = 'runbook.release'
 export const RUN_LABEL = 'runbook.run'
-/** The name, in its stack, of the service that runs a command before a release. */
+/** The name of the temporary service that runs a `beforeRelease` command, without the stack prefix. */
 export const COMMAND_SERVICE = 'runbook-command'
 export const RETAINED_RELEASES = 10
 export const CURRENT_RUN_ID = { run: 'id' } as const
@@ -53,7 +53,10 @@ api http://localhost/services http://localhost/networks`
 export const nodesScript = `${API}
 api http://localhost/nodes`
 
-/** Arguments: `KIND NAME` for each network, secret or config. Prints the status with which the engine answers for each. */
+/**
+ * Prints the HTTP status with which the Engine API answers for each object, such as 404. Each argument is an object, such as
+ * `network proxy` or `secret db`.
+ */
 export const externalScript = `${API}
 for object; do
   api --output /dev/null --write-out '%{http_code}\\n' "http://localhost/\${object%% *}s/\${object#* }" || exit
@@ -67,7 +70,10 @@ export const imagesScript = embedScript('products/stacks/lookUpImages.sh', STACK
 
 export const END_OF_SAVED = '--'
 
-/** Arguments: those of `tasksScript`, then an undo record or '', and a kept release or ''. First prints what that has saved. */
+/**
+ * Prints the service specs that are saved in an undo record or in an earlier release, followed by the output of `tasksScript`.
+ * Arguments: the three arguments of `tasksScript`, the path of the undo record or '', and the release number or ''.
+ */
 export const specsScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 open_note "$4"
@@ -87,7 +93,10 @@ export const RECORDS = embedScript('products/stacks/releaseRecords.sh', STACK_CO
 export const releasesScript = `${API}
 api "http://localhost/configs?$(filter "${RELEASE_LABEL}=$1")"`
 
-/** Arguments: stack, a record's name. Gives the last release that record, with standard input as its text. */
+/**
+ * Attaches standard input to the stack's latest release, as a swarm config named
+ * `STACK_release_NUMBER_SUFFIX`. Arguments: STACK SUFFIX.
+ */
 export const restoredScript = `${API}
 ${RECORDS}
 list_records "$1" || exit
@@ -98,8 +107,9 @@ create_record "$1" "\${last}_$2" ''`
 export const beginScript = embedScript('products/stacks/beginRelease.sh', STACK_CONSTANTS)
 
 /**
- * Arguments: stack, release. Prints one line each: the services, the networks, the swarm's own two networks, and the record of
- * the release's specs. Then `ID NAME` for each secret and config.
+ * Prints the data for comparing a stack with an earlier release. Arguments: STACK RELEASE-NUMBER.
+ * The output has one line each for the services, the networks, the `host` network, the `bridge` network, and the config with the
+ * release's specs. Then it has a line `ID NAME` for each secret and config.
  */
 export const retainedReleaseScript = `${API}
 api "http://localhost/services?$(filter "${STACK_LABEL}=$1")" http://localhost/networks \\
@@ -109,7 +119,9 @@ docker secret ls --format '{{.ID}} {{.Name}}' && docker config ls --format '{{.I
 
 export const noteScript = embedScript('products/stacks/saveUndoRecord.sh')
 
-/** Arguments: undo record, stack, run. Notes that the release has come up, and records its specs: the lines of standard input. */
+/**
+ * Marks a release as successful, and saves its service specs, which come on standard input. Arguments: UNDO-RECORD STACK RUN-ID.
+ */
 export const finishScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 ${RECORDS}
@@ -119,7 +131,9 @@ rm -f -- "\${note%/*}"/*/unfinished`
 
 export const reviveScript = embedScript('products/stacks/revive.sh', STACK_CONSTANTS)
 
-/** Arguments: stack, its folder. Sends the requests that return the stack to a kept release. */
+/**
+ * Rolls a stack back to an earlier release, by sending the service updates from standard input. Arguments: STACK STACK-FOLDER.
+ */
 export const returnScript = `${SEND_REQUESTS}
 mkdir -p -- "$2" && date +%s >"$2/deployed" || exit
 send_requests
@@ -132,7 +146,10 @@ export const configScript = `name=$1
 shift
 docker config inspect "$name" >/dev/null 2>&1 || docker config create "$@" "$name" -`
 
-/** Arguments: `secret NAME` or `config NAME` for each. The swarm keeps what a service of another stack uses. */
+/**
+ * Removes secrets and configs. Each argument is `secret NAME` or `config NAME`. Errors are ignored, because the swarm refuses to
+ * remove an object that another stack still uses.
+ */
 export const removeScript = `for object; do docker "\${object% *}" rm "\${object#* }" 2>&1; done
 exit 0`
 
@@ -153,8 +170,8 @@ done
 exit 1`
 
 /**
- * Argument: stack. Standard input: nothing, or a task's id and why its service has failed. Only a container's own host has its
- * health checks' output.
+ * Marks a release as failed, and prints the logs of the failed task. The output of a failed health check is included only if the
+ * container ran on this host. Argument: STACK. Standard input: `TASK-ID REASON`, or nothing if the release has not failed.
  */
 export const reportScript = `read -r task reason
 [ -n "$task" ] || exit 0

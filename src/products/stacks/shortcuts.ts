@@ -1,4 +1,5 @@
-// The queries about many stacks share one `curl`. Each shortcut prints what its script in `scripts.ts` would have printed.
+// Faster replacements for the query scripts in scripts.ts, which let the queries about many stacks share one `curl` process. Each
+// replacement produces the same output as the script that it replaces.
 import { createHash } from 'node:crypto'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -10,8 +11,8 @@ import { getStackFolder } from './declared.ts'
 import { API, OWNER_LABEL, RELEASE_LABEL } from './scripts.ts'
 
 /**
- * Before the responses, prints what `tasksScript` reads on the host, for all stacks. The time comes first, so that a slow
- * request cannot make a task seem to have run longer.
+ * Prints the current time and each stack's deployment state from the host's files, and then calls the Engine API. The time is
+ * read first, so that a slow request cannot make a task appear to have run longer than it has.
  */
 const CURL_TO_DOCKER_SOCKET = `${API}
 ${UNDO_RECORD_FUNCTIONS}
@@ -21,7 +22,10 @@ open_note ''
 for file in "$note"*/*/unfinished; do file=\${file#"$note"}; echo "\${file%%/*} unfinished"; done
 api --fail-early "$@"`
 
-/** The scripts are as quick for a stack or two, and do not send the configs' contents over the network. */
+/**
+ * Batching pays off only for many queries. For one or two stacks the normal scripts are just as fast, and they avoid sending the
+ * contents of the configs over the network.
+ */
 const MIN_QUERIES_WORTH_BATCHING = 8
 const CURL_HTTP_ERROR = 22
 const EXACT_FILE_SALT_PREFIX = 'x'
@@ -47,7 +51,7 @@ function toScriptOutput(responses: readonly HttpResponse[], lines: readonly stri
   return { code: 0, stdout: [...bodies, ...lines, ''].join('\n'), stderr: '' }
 }
 
-/** Replaces a script that only prints the answers to these paths. */
+/** Returns a batchable replacement for a script that just prints the Engine API's responses for the given paths. */
 export function printAnswersShortcut(paths: readonly string[]): Shortcut {
   return viaSharedCurl(paths, responses => toScriptOutput(responses))
 }
@@ -80,7 +84,10 @@ interface WantedObjects {
   readonly configs: readonly string[]
 }
 
-/** Leaves a stack to the script if a secret or config may have to be adopted. */
+/**
+ * Returns a batchable replacement for `servicesScript`. It falls back to the script if the stack may have a secret or config that
+ * was created outside runbook, because the script checks whether such an object can be reused.
+ */
 export function imitateServicesScript(
   stack: string,
   variables: readonly string[],
@@ -128,7 +135,10 @@ function parseSpecs({ body }: HttpResponse): readonly ObjectSpec[] | undefined {
 
 const withFinalNewline = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
 
-/** Does what `list_secrets` does for one secret. Undefined if runbook has not created it. */
+/**
+ * Returns the line that the shell function `list_secrets` prints for a secret, which says whether the secret has the desired
+ * content. Returns undefined for a secret that runbook did not create.
+ */
 function reportWhetherSecretChanged({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
   const { 'runbook.check': storedHash, 'runbook.id': id } = Labels
   if (storedHash === undefined || id === undefined) return undefined

@@ -1,4 +1,4 @@
-// Changes a service's spec as data, and words the requests that bring it to the swarm. `SEND_REQUESTS` carries them out.
+// Helpers that edit service specs, and format the request lines with which the script `SEND_REQUESTS` sends specs to the swarm.
 import { isObject } from '../../plan/check.ts'
 import type { ServiceSpec } from './compose/spec.ts'
 import type { Service } from './judge.ts'
@@ -32,7 +32,10 @@ function merge(target: unknown, patch: unknown): unknown {
   return Object.fromEntries(members)
 }
 
-/** Gives a service a spec, unless it has changed since it was read as `live`. Creates it if there was none. */
+/**
+ * Returns the request line that updates a service to `spec`, or creates the service if `live` is undefined. The swarm rejects the
+ * update if the service has changed since `live` was read.
+ */
 export function requestSpec(live: StoredService | undefined, spec: ServiceSpec): string {
   return `${live ? 'update' : 'create'} ${spec.Name} ${live?.Version.Index ?? '-'} ${formatSpec(spec)}`
 }

@@ -1,4 +1,4 @@
-// The facts about a stack's tasks. They share one command, and sum up the verdicts on its services.
+// Queries about the health of a stack's tasks. They all run the same command, and summarize the results of `judgeService`.
 import { dirname } from 'node:path'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, parseJson, requireStringArg } from '../../os/text.ts'
@@ -24,7 +24,9 @@ import { listUsableNodes } from './nodes.ts'
 import { tasksScript } from './scripts.ts'
 import { imitateTasksScript } from './shortcuts.ts'
 
-/** The progress of one service. Members that earlier versions did not save are optional. */
+/**
+ * The deployment progress of one service. Some fields are optional because data saved by earlier versions of runbook lacks them.
+ */
 export type Progress = {
   readonly state?: ServiceState
   readonly ready: boolean
@@ -34,52 +36,62 @@ export type Progress = {
   readonly finished?: number
   /** Number of healthy tasks that an update has not replaced yet. */
   readonly older?: number
-  /** Number of tasks that are up after a crash, but too briefly to count as `running`. */
+  /** Number of tasks that were restarted after a crash, and have not been up long enough to count as `running`. */
   readonly restarted?: number
   /** The error of the newest task that has one, while the service is not ready. */
   readonly error?: string
-  /** True if the swarm does not restart a task that has ended. */
+  /** True if a task has ended and the swarm will not restart it. */
   readonly isAbandoned?: true
-  /** True while older tasks serve and a new one has failed or has no place. */
+  /** True if an update is stuck: old tasks still serve, but a new task has failed or fits on no node. */
   readonly isStalled?: true
   /** True while the swarm updates the service or rolls it back, and no new task has failed. */
   readonly isMoving?: true
-  /** True if the service goes back to the spec of its older tasks before it is deployed again. */
+  /** True if the service must be reverted to the spec of its old tasks before it is deployed again. */
   readonly needsRevert?: true
-  /** The nodes on which a task runs that the swarm may not restart. */
+  /**
+   * The nodes with running tasks of this service. Set only if the restart policy does not guarantee that a
+   * stopped task is restarted.
+   */
   readonly fragileOn?: readonly string[]
-  /** The node of each task that is meant to run, and the placement that it was started with. */
+  /** For each task that should be running, its node and the placement constraints with which it was started. */
   readonly tasks?: readonly { readonly node: string; readonly placement: Json & Placement }[]
 }
 
 type ReleaseState = {
   readonly ready: boolean
-  /** True if deploying the same specs again may help a service, and stops no healthy task of another. */
+  /** True if redeploying the same specs may fix a service, and would not stop healthy tasks of another service. */
   readonly mayRetry: boolean
-  /** True if no run has seen the last deployment come up. */
+  /** True if the last deployment has started, but runbook has never seen its services become healthy. */
   readonly isUnfinished: boolean
 }
 
 type StackTasks = Partial<ReleaseState> & {
   readonly services: { readonly [name: string]: Progress }
   readonly ready: boolean
-  /** True if there is a failure, or all tasks have run for a while. */
+  /** True once the outcome of the deployment is known: either a service has failed, or all tasks have been stable for a while. */
   readonly settled: boolean
-  /** A task's id or `-`, and why the last deployment has failed; or ''. */
+  /**
+   * Why the last deployment failed, as `TASK-ID REASON`. The id is `-` if there is no task with logs. '' if nothing has failed.
+   */
   readonly failure: string
-  /** Why the services do not become ready by themselves; or ''. */
+  /** The reason why the services will not become ready without intervention, or '' if there is no such reason. */
   readonly obstacle?: string
-  /** For scripts: the services that are not ready. */
+  /**
+   * The services that are not ready. This field and the following fields are space-separated lists, so that
+   * shell scripts can read them.
+   */
   readonly unready?: string
-  /** For scripts: `SERVICE=TASK` for each service that needs a revert, with one of its older tasks. */
+  /** The services that must be reverted before the next deployment, as `SERVICE=TASK-ID`. The task still runs the old spec. */
   readonly reverts?: string
-  /** For scripts: the services whose update must end before the next. */
+  /** The services whose current update must finish before the next deployment starts. */
   readonly busy?: string
-  /** For scripts: the services that an undo updates with stop-first, so that they do not jam. */
+  /** The services for which a `start-first` update could get stuck. An undo updates them with `stop-first` instead. */
   readonly crowded?: string
-  /** For scripts: the services whose update the swarm does not finish, each with `=pending` if a task has no place. */
+  /**
+   * The services whose update is stuck. An entry is `SERVICE=pending` if a task fits on no node, and otherwise just `SERVICE`.
+   */
   readonly jams?: string
-  /** For scripts: the services with a task that the swarm gave up before the last deployment. */
+  /** The services that lack a task because the swarm stopped restarting it. Only tasks from before the last deployment count. */
   readonly revivals?: string
 }
 
@@ -114,7 +126,10 @@ export const tasksFact: Fact<StackTasks> = {
   },
 }
 
-/** The readiness of a stack, for goals. They cannot use `tasksFact`, since a plan keeps no volatile answer. */
+/**
+ * Tells whether a stack is ready, for use in a step's postcondition. `tasksFact` cannot be used there, because it is marked
+ * `volatile`, and the results of volatile queries are not saved in a plan.
+ */
 export const readyFact: Fact<boolean> = {
   name: 'stack.ready',
   subject: describeSubject,
@@ -158,7 +173,8 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
   const [nowMs = 0, deployedMs = 0] = timesLine.split(' ').map(text => 1000 * (Number.parseFloat(text) || 0))
   const hasRunBefore = getProperty(args, 'hasRunBefore') === true
   const circumstances = { nowMs, deployedMs, hasRunBefore, nodes: listUsableNodes(parseJson(nodesLine)) }
-  // The swarm keeps the crashed tasks of a service that is scaled to 0. They say nothing about its next start.
+  // The swarm keeps a service's crashed tasks while the service is scaled to 0. When the service is started again, those old
+  // crashes are irrelevant, so count crashes only from the service's last update.
   const getCircumstances = ({ UpdatedAt }: Service) =>
     getProperty(args, 'isRestart') === true && UpdatedAt
       ? { ...circumstances, deployedMs: Date.parse(UpdatedAt), hasRunBefore: true }
@@ -202,7 +218,8 @@ const hasSwarmRolledBack = (services: readonly Verdict[]): boolean =>
 function mayRedeploymentHelp(services: readonly Verdict[]): boolean {
   const wouldStopHealthyTasks = services.some(isStalledByNewTasks)
   if (wouldStopHealthyTasks) return false
-  // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
+  // After the swarm has rolled back a service, the rollback status stays until the next deployment. Without redeploying, runbook
+  // would see that old status while it waits, and report the release as failed.
   const isStuckAfterRollback = hasSwarmRolledBack(services) && !services.every(isReady)
   return isStuckAfterRollback || services.some(({ mayNotRecoverAlone }) => mayNotRecoverAlone)
 }
@@ -223,7 +240,10 @@ function findFirstFailure(
   return undefined
 }
 
-/** Returns a service's failure, unless it is a crash loop that may only have waited for another service to come up. */
+/**
+ * Returns a service's failure. A crash loop is ignored if another service was still starting at the time, because the crashes may
+ * have been caused by that missing dependency.
+ */
 function findOwnFailure({ state, failure }: Verdict, allServices: readonly Verdict[]): Failure | undefined {
   const crashedTask = state === 'crash-looping' && failure?.task
   const mayHaveLackedDependency =
@@ -257,7 +277,10 @@ function listServicesForScripts(services: readonly JudgedService[], deployedMs: 
 
 const needsRevert = ({ beforeUpdate }: Verdict): boolean => beforeUpdate === 'revert'
 
-/** True if the new tasks of a stalled update are at fault, so that the same spec would only stop more of the older ones. */
+/**
+ * True if an update is stuck because its new tasks are broken. Deploying the same spec again would just stop
+ * more of the old tasks.
+ */
 const isStalledByNewTasks = ({ isStalled, isMoving, isJammed }: Verdict): boolean =>
   isStalled && !isMoving && !isJammed
 
@@ -289,7 +312,7 @@ export function buildReleaseCheck(query: TypedQuery<StackTasks>, is: Partial<Rel
   return { ...query, fact: releaseFact.name, is }
 }
 
-/** Counts the tasks that get requests, also those that a deployment does not accept yet. */
+/** Counts the tasks that receive requests. This includes old and recently restarted tasks, which do not count as `running`. */
 export const countServingTasks = ({ running, older = 0, restarted = 0 }: Progress): number =>
   running + older + restarted
 
@@ -307,7 +330,7 @@ export function describeProgress(progress: Progress): string {
   return `${counts.join(', ')}${note === undefined ? '' : ` (${label}${note})`}`
 }
 
-/** @param services the services to judge; by default all that the stack has */
+/** @param services the services whose health to check; by default, all services of the stack */
 export function tasksQuery(
   stack: string,
   manager: HostName,

@@ -1,4 +1,5 @@
-// The first and the last op of a release's undo. They belong together: the last gives back the `UpdateConfig` that the first suspends.
+// The first and the last operation of undoing a release. They must be used together: the first temporarily overrides each
+// service's `UpdateConfig`, and the last restores it.
 import type { FactRef, Op } from '../../plan/step.ts'
 import { buildStackUpdateOp } from './changes.ts'
 import { getStackFolder } from './declared.ts'

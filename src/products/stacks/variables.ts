@@ -6,7 +6,7 @@ export const isSetNow = ({ given = {} }: StackSpec, name: string): boolean => Ob
 export const isUnderKeep = ({ keep }: StackSpec, name: string): boolean =>
   keep?.variables?.includes(name) === true
 
-/** Returns the variables that neither `--set` nor `keep` decides, with the playbook's values. */
+/** Returns the playbook's variables, except for variables that are given by `--set` or listed under `keep.variables`. */
 export function selectUnkeptVariables(spec: StackSpec): Texts {
   return filterByName(spec.variables, name => !isSetNow(spec, name) && !isUnderKeep(spec, name))
 }

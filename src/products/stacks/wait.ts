@@ -11,7 +11,7 @@ type TasksQuery = ReturnType<typeof tasksQuery>
 
 export const stackStepDefaults = { ...stepDefaults, section: 'Stacks', needs: [], withinSeconds: 30 } as const
 
-/** Builds the step that waits for tasks which an earlier step may have moved or stopped. It changes nothing. */
+/** Builds a step that waits until a stack's tasks are running again, since an earlier step may have moved or stopped them. */
 export function buildWaitStep({ name, timeoutSeconds }: StackSpec, query: TasksQuery): Step {
   return {
     ...stackStepDefaults,
@@ -25,7 +25,10 @@ export function buildWaitStep({ name, timeoutSeconds }: StackSpec, query: TasksQ
   }
 }
 
-/** The arguments of a query tell how long new services are watched. */
+/**
+ * Adds `hasRunBefore` to the query during a restore. Restored services are then monitored for a shorter time
+ * than brand-new services.
+ */
 function withHistory({ hasRunBefore }: StackSpec, query: TasksQuery): TasksQuery {
   return hasRunBefore ? { ...query, args: { ...objectOrEmpty(query.args), hasRunBefore } } : query
 }
@@ -35,12 +38,14 @@ export function buildSettleOp(spec: StackSpec, query: TasksQuery): Op {
   return { await: [settled], withinSeconds: spec.timeoutSeconds }
 }
 
-/** Waits until a release's tasks run or cannot, and then finishes the updates that are jammed. */
+/** Waits until a release's tasks are either running or have failed. Then forces any stuck rolling updates to finish. */
 export function buildFinishStuckUpdatesOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
   return [buildSettleOp(spec, query), buildStackUpdateOp(query, { change: 'unjam' }, { script: sendScript })]
 }
 
-/** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */
+/**
+ * Waits until a release's tasks are running or a service has failed. On failure, reports the task's error and its last log lines.
+ */
 export function buildReleaseWaitOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
   const stdin = { join: [{ fact: withHistory(spec, query), pick: 'failure' }, '\n'] }
   const failWithLogsOnError = stackScriptOp(reportScript, 'report', [spec.name], { stdin })

@@ -3,7 +3,10 @@ import { type Change, describeChanges } from './describeChanges.ts'
 import { meetsConstraints, type PlacementNode } from './placement.ts'
 import { isSameJson, normalizeSpec, type Placement, type ServiceSpec } from './spec.ts'
 
-/** A task that should run. It keeps the placement that it was started with. */
+/**
+ * A task that should be running. `placement` holds the constraints with which it was started, which may be
+ * older than the service's.
+ */
 export interface RunningTask {
   readonly placement: Placement | undefined
   readonly node: PlacementNode
@@ -15,13 +18,16 @@ export interface ServiceDifference {
   readonly restarts: boolean | undefined
   /** The number of tasks that are replaced at a time; 0 for all. */
   readonly atOnce: number
-  /** Whether there is a moment without a task. */
+  /** True if the service has downtime, because at some point during the update no task is running. */
   readonly away: boolean
   /** Docker's reason for refusing the update. */
   readonly refusal?: string
 }
 
-/** Compares two results of `normalizeSpec`. Without the running `tasks`, a change of constraints may or may not restart them. */
+/**
+ * Predicts the effect of updating a service from `old` to `next`. Both specs must come from `normalizeSpec`. Without `tasks`, it
+ * is unknown whether changed constraints restart any task.
+ */
 export function compareServices(
   old: ServiceSpec,
   next: ServiceSpec,
@@ -31,7 +37,7 @@ export function compareServices(
   const [oldMode = '', mode = ''] = [old, next].map(spec => Object.keys(spec.Mode)[0])
   if (oldMode !== mode)
     return { changes, restarts: false, atOnce: 0, away: false, refusal: 'service mode change is not allowed' }
-  // Any update runs a job again.
+  // The swarm runs a job again whenever its spec changes in any way.
   if (mode.endsWith('Job')) return { changes, restarts: changes.length > 0, atOnce: 0, away: false }
 
   const [oldReplicas, newReplicas] = [old, next].map(spec => spec.Mode.Replicated?.Replicas)
@@ -55,7 +61,10 @@ export function describeRestart({ restarts, atOnce, away: hasDowntime }: Service
   return `${which} ${pace}${hasDowntime ? downtime : ''}`
 }
 
-/** Follows swarmkit's `IsTaskDirty`: a task whose placement alone differs stays if its node fits, even if the ports change too. */
+/**
+ * Follows swarmkit's `IsTaskDirty`. When the constraints are the only change to the task template, the swarm keeps each task
+ * whose node meets the new constraints. It does so even if the service's ports change in the same update.
+ */
 function wouldSwarmReplaceTask(task: RunningTask, old: ServiceSpec, next: ServiceSpec): boolean | undefined {
   const withoutPlacement = ({ TaskTemplate }: ServiceSpec) => ({ ...TaskTemplate, Placement: undefined })
   const changesTaskTemplate = !isSameJson(withoutPlacement(old), withoutPlacement(next))

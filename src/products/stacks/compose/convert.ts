@@ -39,7 +39,10 @@ export type Scope = Record<Section, { readonly [key: string]: Declared | null }>
   readonly client: number
 }
 
-/** Finds what a service refers to, and gives it its name in the swarm. */
+/**
+ * Looks up the top-level network, volume, secret or config that a service refers to. The result's `name` is the name in the
+ * swarm, such as `shop_data`.
+ */
 export function findDeclared(scope: Scope, section: Section, key = ''): Declared & { readonly name: string } {
   const declared = getOwn(scope[section], key)
   if (declared === undefined && !(section === 'networks' && key === 'default'))
@@ -141,7 +144,10 @@ function convertContainer(service: Service, scope: Scope) {
   }
 }
 
-/** Refuses the second of two items that have the same reason. */
+/**
+ * Rejects duplicates in a list. `giveReason` returns the error message for an item, and two items are
+ * duplicates if their messages are equal.
+ */
 function refuseRepeated<Item>(path: Path, items: readonly Item[], giveReason: (item: Item) => string): void {
   const seen = new Set<string>()
   for (const [index, reason] of items.map(giveReason).entries()) {
@@ -150,7 +156,9 @@ function refuseRepeated<Item>(path: Path, items: readonly Item[], giveReason: (i
   }
 }
 
-/** Checks a word that the engine knows. The first choice is the default. */
+/**
+ * Returns `word` if it is one of `choices`, and rejects the Compose file otherwise. An unset `word` defaults to the first choice.
+ */
 function choose(what: string, word: string | undefined, choices: readonly string[], key: string): string {
   const chosen = word || (choices[0] ?? '')
   return choices.includes(chosen)

@@ -1,16 +1,19 @@
-// Names what differs between two specs of a service. Environment, labels, commands and options may hold passwords,
-// so a value is printed only if its member has a formatter here.
+// Describes the differences between two specs of a service. The environment, labels, commands and options may hold passwords. So
+// values are printed only for the fields that `listMembers` explicitly formats.
 import { toTexts } from './service.ts'
 import { isSameJson, type Resources, type ServiceSpec, type Texts, type UpdateConfig } from './spec.ts'
 
 export interface Change {
-  /** Such as `image`, `replicas`, `environment`, `ports`, `mounts` or `limits`. */
+  /** The setting that changes, such as `image`, `replicas`, `environment` or `ports`. */
   readonly name: string
-  /** Such as `1 → 3`, `adds 8080:80` or `changes DEBUG`. */
+  /** A description of the change, such as `1 → 3`, `adds 8080:80` or `changes DEBUG`. */
   readonly text: string
 }
 
-/** One member of a spec. It is shown as one `text`, as a list of `items`, by the `names` in a map, or not at all. */
+/**
+ * One field of a service spec. The optional properties hold what may be printed: a single value (`text`), a list (`items`), or a
+ * map of which just the keys are shown (`names`). `value` itself is compared, but never printed.
+ */
 interface Member {
   readonly value: unknown
   readonly text?: string
@@ -18,7 +21,9 @@ interface Member {
   readonly names?: Texts
 }
 
-/** Compose's words for the members of a container whose values are not printed. */
+/**
+ * Maps fields of the Engine API's `ContainerSpec` to their names in a Compose file. The values of these fields are never printed.
+ */
 const CONTAINER_WORDS: Texts = {
   Command: 'entrypoint',
   Args: 'command',

@@ -3,13 +3,16 @@ import { isObject } from '../../../plan/check.ts'
 import { mapValues } from '../../../plan/collections.ts'
 import { type Path, refuse } from './refusal.ts'
 
-/** Looks up a variable. `hasDefault` tells that the file provides for its absence. */
+/**
+ * Looks up a variable. `hasDefault` is true if the Compose file handles an unset variable, as in `${NAME:-x}`
+ * or `${NAME:?error}`.
+ */
 export type Lookup = (name: string, hasDefault: boolean, path: Path) => string | undefined
 
 const NAME = '[_a-z][_a-z0-9]*(?::?[-?][^}]*)?'
 const VARIABLE = new RegExp(`\\$(?:(\\$)|(${NAME})|\\{(${NAME})\\}|)`, 'gi')
 
-/** The only keys at which the text from a variable becomes a number or a boolean. */
+/** Substituting a variable normally gives a string. At these keys, Docker converts the string to a number or a boolean. */
 const NUMBERS =
   /^services\.[^.]+\.((configs|secrets)\.\d+\.mode|healthcheck\.retries|deploy\.(replicas|\w+\.(parallelism|max_failure_ratio|max_attempts|max_replicas_per_node))|ports\.\d+\.(target|published)|ulimits\..*|oom_score_adj)$/
 const BOOLEANS =
@@ -29,7 +32,7 @@ export function interpolate(value: unknown, lookup: Lookup, path: Path = []): un
   const text = value.replace(VARIABLE, (_, dollar?: string, named?: string, braced?: string) => {
     if (dollar !== undefined) return dollar
     const expression = named ?? braced ?? refuseFormat(value)
-    // Docker tries the operators in this order, wherever they stand.
+    // Docker looks for the operators in this order, regardless of which operator comes first in the expression.
     const operator = [':-', '-', ':?', '?'].find(one => expression.includes(one))
     if (operator === undefined) return lookup(expression, false, path) ?? ''
     const name = expression.slice(0, expression.indexOf(operator))

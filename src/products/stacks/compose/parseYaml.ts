@@ -22,14 +22,17 @@ export interface ParsedYaml {
   findKey(path: Path): KeyPlace
 }
 
-/** The line of a key, and the offsets of its value. Behind an alias, they are those of the anchor's value. */
+/**
+ * The line of a YAML key, and the character offsets of its value. If the value is an alias, the offsets point
+ * to the anchored value.
+ */
 interface KeyPlace {
   readonly line: number
   readonly start: number
   readonly end: number
 }
 
-/** Limits against aliases that multiply or contain themselves. */
+/** Limits that protect against YAML aliases that expand exponentially ("billion laughs") or refer to themselves. */
 const MAX_ALIASED_VALUES = 200_000
 const MAX_DEPTH = 100
 
@@ -37,7 +40,7 @@ const TOO_DEEP = `yaml: document contains excessive nesting (over ${MAX_DEPTH} l
 
 const getParsedByClient = cacheByText(() => new Map<number, ParsedYaml>())
 
-/** Cached, because each round of a plan edits the file again. Callers must not change the result. */
+/** The result is cached, because the same file is parsed repeatedly while a plan is made. Callers must not modify the result. */
 export function parseComposeYaml(text: string, dockerCliVersion: number): ParsedYaml {
   return getParsedByClient(text).getOrInsertComputed(dockerCliVersion, () =>
     parseText(text, dockerCliVersion),
@@ -46,7 +49,7 @@ export function parseComposeYaml(text: string, dockerCliVersion: number): Parsed
 
 function parseText(text: string, dockerCliVersion: number): ParsedYaml {
   try {
-    // For go-yaml, a carriage return alone ends a line.
+    // go-yaml treats a `\r` that is not followed by `\n` as a line break too.
     return parseLines(text.replaceAll(/\r(?!\n)/g, '\n'), dockerCliVersion)
   } catch (error) {
     // The parser is recursive, so very deep nesting overflows the stack.
@@ -110,7 +113,8 @@ function parseLines(text: string, dockerCliVersion: number): ParsedYaml {
     if (!isMap(node)) return null
 
     const isMerge = (key: unknown): boolean => isScalar(key) && key.value === '<<'
-    // In go-yaml 2, `<<` also overwrites the keys above it.
+    // In go-yaml 2 (before Docker 28), a merge key `<<` overrides the keys that precede it in the mapping. In go-yaml 3, explicit
+    // keys always win, so merge keys are processed first.
     const pairs = node.items.toSorted((a, b) =>
       dockerCliVersion < 28 ? 0 : +isMerge(b.key) - +isMerge(a.key),
     )
@@ -155,7 +159,7 @@ function resolveUnquotedScalar(text: string, dockerCliVersion: number): unknown 
   const [, sign, digits = ''] = /^([-+]?)([\d.][\w.+-]*)$/.exec(text) ?? []
   const withOctalPrefix = digits.replaceAll('_', '').replace(/^0([0-7]+)$/, '0o$1')
   const number = Number(withOctalPrefix || NaN)
-  // Go keeps all digits of a long whole number, and so does a text.
+  // Go keeps all digits of a large integer, but a JavaScript number would round it. So keep such a value as a string.
   const wouldLoseDigits = /^\d+$/.test(digits) && !Number.isSafeInteger(number)
   if (!Number.isFinite(number) || wouldLoseDigits) return text
   return sign === '-' ? -number : number

@@ -3,7 +3,7 @@ import { getOwn } from '../../../plan/collections.ts'
 import { refuse } from './refusal.ts'
 import type { ServiceSpec, Texts } from './spec.ts'
 
-/** What constraints can ask about a node. A member that is left out is not known. */
+/** The attributes of a swarm node that placement constraints can test. An omitted attribute is unknown. */
 export interface PlacementNode {
   readonly id?: string
   readonly hostname?: string
@@ -41,7 +41,10 @@ export function meetsConstraints(
   return answers.includes(undefined) ? undefined : true
 }
 
-/** Counts the tasks of a service that surely fit on none of `nodes`. A global service wants at least one, and a job none. */
+/**
+ * Counts how many of a service's tasks certainly cannot be placed on `nodes`. A global service is treated as needing one task,
+ * and a job as needing no tasks.
+ */
 export function countUnplacedTasks(spec: ServiceSpec, nodes: readonly PlacementNode[]): number {
   const wanted = spec.Mode.Replicated?.Replicas ?? (spec.Mode.Global ? 1 : 0)
   return Math.max(0, wanted - listFittingNodes(spec, nodes).length * (getTasksPerNode(spec) ?? wanted))
@@ -54,13 +57,19 @@ export function listFittingNodes<Node extends PlacementNode>(
   return nodes.filter(node => meetsConstraints(node, spec.TaskTemplate.Placement?.Constraints) !== false)
 }
 
-/** Returns the limit on a service's tasks per node, if it has one. A port of the host can be bound by only one task. */
+/**
+ * Returns the maximum number of a service's tasks per node, or undefined if there is no limit. A port that is published in host
+ * mode limits the service to one task per node.
+ */
 export function getTasksPerNode({ EndpointSpec, TaskTemplate }: ServiceSpec): number | undefined {
   const hasHostPort = EndpointSpec?.Ports?.some(port => port.PublishMode === 'host' && port.PublishedPort)
   return hasHostPort ? 1 : TaskTemplate.Placement?.MaxReplicas
 }
 
-/** True if an update starts a new task before it stops an old one, and the old tasks fill every place. */
+/**
+ * True if a `start-first` update has no room for its first new task, because every eligible node already runs
+ * the maximum number of tasks.
+ */
 export function lacksSparePlace(spec: ServiceSpec, nodes: readonly PlacementNode[]): boolean {
   const [tasksPerNode, replicas] = [getTasksPerNode(spec), spec.Mode.Replicated?.Replicas]
   if (spec.UpdateConfig?.Order !== 'start-first' || tasksPerNode === undefined || replicas === 0) return false
@@ -68,7 +77,10 @@ export function lacksSparePlace(spec: ServiceSpec, nodes: readonly PlacementNode
   return isGlobal || replicas >= listFittingNodes(spec, nodes).length * tasksPerNode
 }
 
-/** Returns undefined if the attribute is not known, as `node.ip` never is. A label that the node lacks is empty. */
+/**
+ * Returns the value of a node attribute such as `node.role`, or undefined if the value is unknown. `node.ip` is always unknown. A
+ * label that is not set on the node has the value ''.
+ */
 function findNodeAttribute(node: PlacementNode, constraintKey: string): string | undefined {
   const [, owner, label] = /^(node|engine)\.labels\.(.+)$/i.exec(constraintKey) ?? []
   if (label !== undefined) {

@@ -21,7 +21,9 @@ import { namesOneAddress } from './shortSyntax.ts'
 export interface StackSource extends ExpansionContext {
   readonly name: string
   readonly files: readonly { readonly path: string; readonly text: string }[]
-  /** The version of Docker's client, such as '26.1.5'. Without it, a file passes if Docker 27 or 28 takes it. */
+  /**
+   * The version of the Docker CLI, such as '26.1.5'. If it is not given, a file is valid if Docker 27 or Docker 28 accepts it.
+   */
   readonly client?: string
 }
 
@@ -39,7 +41,7 @@ export interface StackObject extends Place {
   readonly key: string
   readonly name: string
   readonly external: boolean
-  /** The file with the content, as written. */
+  /** The path of the file with the secret's or config's content, as written in the Compose file. */
   readonly source?: string
   readonly labels: Texts
   readonly driver?: string
@@ -47,7 +49,7 @@ export interface StackObject extends Place {
 }
 
 export interface StackService extends Place {
-  /** The name in the file, without the stack's. */
+  /** The service's name in the Compose file, without the stack prefix: `web`, not `shop_web`. */
   readonly name: string
   readonly spec: ServiceSpec
   /** The variables that the service's definition uses. */
@@ -57,9 +59,9 @@ export interface StackService extends Place {
 }
 
 export interface Stack {
-  /** The files' `version`, which every further file must repeat. */
+  /** The `version` key of the Compose files. Docker requires the same version in all files of a stack. */
   readonly version?: string
-  /** The version of Docker's client as which the files were read; see `toClientNumber`. */
+  /** The version of the Docker CLI whose rules were used to parse the files, as returned by `toClientNumber`. */
   readonly client: number
   readonly services: readonly StackService[]
   readonly volumes: readonly StackObject[]
@@ -69,7 +71,10 @@ export interface Stack {
   readonly networks: readonly (StackObject & { readonly wanted: ApiNetwork })[]
   /** The keys that have no effect in a swarm. */
   readonly ignored: readonly ComposeProblem[]
-  /** The ports that name one address, and that a swarm publishes on all. */
+  /**
+   * Ports that are bound to a single IP address, such as `127.0.0.1:80:80`. A swarm ignores that, and
+   * publishes them on all addresses.
+   */
   readonly exposedPorts: readonly ComposeProblem[]
   /** Variables without a value or a default, which Docker silently replaces with nothing. */
   readonly unsetVariables: readonly string[]
@@ -84,14 +89,14 @@ const IGNORED = new Set(
   `build cgroupns_mode cgroup_parent container_name depends_on devices domainname expose external_links ipc links
    mac_address network_mode pid privileged security_opt shm_size tmpfs userns_mode`.split(/\s+/),
 )
-/** Keys that only later clients pass on, with the first version that does. */
+/** Compose keys that older Docker CLIs ignore, each with the first CLI version that supports it. */
 const IGNORED_BEFORE: { readonly [key: string]: number } = {
   sysctls: 19,
   cap_add: 20,
   cap_drop: 20,
   ulimits: 20,
 }
-/** The first client that reads each format 3.x. */
+/** Pairs of a Docker CLI version and the newest Compose format that it reads. For example, Docker 27 reads format 3.13. */
 const NEWEST_FORMATS = [
   [27, 13],
   [25, 12],
@@ -140,7 +145,7 @@ function readAsClient(source: StackSource, client: number): Reading {
     if (!hasDefault && !Object.hasOwn(source.variables, name)) unset.add(name)
     return getOwn(source.variables, name)
   }
-  /** Finds the first file that has the key, or else the nearest key above it. */
+  /** Returns the file and line in which a key is first defined. If no file has the key, falls back to its parent key. */
   const locate = (path: Path, files = parsed): Place => {
     const file = files.find(({ value }) => getAt(value, path) !== undefined)
     if (file === undefined) return locate(path.slice(0, -1), files)

@@ -13,7 +13,7 @@ export function refuse(message: string, at?: Path | number): never {
   throw new Refusal(message, at)
 }
 
-/** Runs `read`, and puts `path` before the path of what it refuses. */
+/** Runs `read`. If it throws a `Refusal`, prepends `path` to the key path of that error. */
 export function within<Result>(path: Path, read: () => Result): Result {
   try {
     return read()

@@ -1,4 +1,5 @@
-// A service of a Compose file in its long forms, and how Docker's client merges it with that of a later file.
+// Expands the short syntax of a Compose service into the long syntax, and merges a service that is defined in several Compose
+// files in the same way as the Docker CLI.
 import { posix } from 'node:path'
 import { isObject } from '../../../plan/check.ts'
 import { getOwn, mapValues } from '../../../plan/collections.ts'
@@ -134,7 +135,10 @@ export function toTexts(pairs: Pairs | undefined): Texts {
   return Object.fromEntries(listPairs(pairs).map(([name, value]) => [name, value ?? '']))
 }
 
-/** Joins env files and `environment`. The client's variable of the same name fills in a missing value, and an empty one too. */
+/**
+ * Merges a service's `env_file` and `environment`. A variable with a missing or empty value takes its value
+ * from the environment of the Docker CLI.
+ */
 function readEnvironment(written: WrittenService, context: ExpansionContext): ByName<string | null> {
   const lines = [written.env_file ?? []]
     .flat()
@@ -167,7 +171,10 @@ function resolveSource(volume: ComposeVolume, { variables, directory }: Expansio
 
 export const compareValues = <Value>(a: Value, b: Value): number => (a < b ? -1 : a > b ? 1 : 0)
 
-/** Merges a later file's service into an earlier one's. Ports, volumes, secrets and configs are sorted even if only one has any. */
+/**
+ * Merges a service from a later Compose file into the same service from an earlier file. If the earlier file lists ports,
+ * volumes, secrets or configs, the merged list is sorted, even when the later file adds nothing to it.
+ */
 export function mergeServices(base: Service, later: Service, client: number): Service {
   const merged = mergeLikeDockerCli(base, later, client >= 23 ? ZERO_OVERRIDES : []) as Service
   const mergeList = <Key extends 'ports' | 'volumes' | 'secrets' | 'configs'>(
@@ -187,7 +194,8 @@ export function mergeServices(base: Service, later: Service, client: number): Se
     ports: mergeList('ports', port => port.published ?? 0),
     secrets: mergeList('secrets', secret => secret.source),
     configs: mergeList('configs', config => config.source),
-    // Older clients join the following lists like any other, even the words of two commands.
+    // Newer Docker CLIs have special merge rules for the following keys. Older CLIs simply concatenate the
+    // lists, even if that joins two commands.
     ...(client >= 20 && {
       networks: mapValues(merged.networks, (one, name) => {
         const other = later.networks[name]
@@ -202,7 +210,10 @@ export function mergeServices(base: Service, later: Service, client: number): Se
   }
 }
 
-/** Keys at which a later file's 0 counts. Elsewhere 0, false and an empty text leave the earlier value. */
+/**
+ * When Compose files are merged, 0, false and '' in a later file normally do not override the earlier value.
+ * At these keys, 0 does.
+ */
 const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 
 function mergeLikeDockerCli(base: unknown, override: unknown, keysAllowingZero: readonly string[]): unknown {

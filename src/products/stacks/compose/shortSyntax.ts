@@ -53,7 +53,7 @@ export function parsePorts(text: string): ComposePort[] {
   }))
 }
 
-/** True for a port in the short syntax whose address is not the wildcard. */
+/** True if a port in Compose's short syntax is bound to a specific IP address, as in `127.0.0.1:80:80`. */
 export function namesOneAddress(port: unknown): port is string {
   const address = typeof port === 'string' ? port.split(':').slice(0, -2).join(':') : ''
   return !['', '0.0.0.0', '[::]'].includes(address)

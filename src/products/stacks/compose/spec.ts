@@ -98,13 +98,16 @@ interface FileTarget {
   readonly Mode?: number
 }
 
-/** Begins the constraint by which runbook holds a service on a node. No Compose file decides it. */
+/**
+ * Prefix of the placement constraint that runbook adds to pin a service to a node. This constraint never
+ * comes from a Compose file.
+ */
 export const PIN = 'NODE.HOSTNAME=='
 export const STACK_LABEL = 'com.docker.stack.namespace'
 /** The label in which Docker's client keeps the image as the Compose file names it. */
 export const IMAGE_LABEL = 'com.docker.stack.image'
 
-/** Ignores the order of keys, and takes undefined for null. */
+/** Compares two values as JSON. The order of keys is ignored, and undefined equals null. */
 export const isSameJson = (a: unknown, b: unknown): boolean =>
   canonicalJson(a ?? null) === canonicalJson(b ?? null)
 
@@ -112,9 +115,11 @@ export function filterByName<Item>(items: Readonly<Record<string, Item>>, test: 
   return Object.fromEntries(Object.entries(items).filter(([name]) => test(name)))
 }
 
-/** Members that map names to texts. An empty one is the same as none, but an empty text in it counts. */
+/**
+ * Fields of a spec that are maps of strings. An empty map is equivalent to a missing map, but an entry with the value '' is kept.
+ */
 const FREE_FORM_MAP_KEYS = new Set(['Labels', 'Options', 'DriverOpts', 'Sysctls'])
-/** Members for which a swarm tells 0 or false from none. */
+/** Fields of a spec for which the swarm distinguishes 0 or false from an unset value. */
 const PATHS_WHERE_ZERO_MATTERS = /\.(Init|StopGracePeriod|Replicas|RestartPolicy\.(Delay|Window))$/
 
 /** A value in which any member may be undefined. */
