@@ -1,4 +1,5 @@
-// The accounts that the official images create from variables. They read those only to set up an empty volume.
+// The database accounts that the official Docker images create from environment variables. The images read these variables only
+// when they initialize an empty volume.
 
 export interface Account {
   /** The variables with the password, each of which also has a `_FILE` form. */
@@ -6,9 +7,12 @@ export interface Account {
   /** The variables with the user's name. */
   readonly users: readonly string[]
   readonly defaultUser: string
-  /** Starts the server's client, which asks for the old password if it needs that. `USER` stands for the user. */
+  /**
+   * The command that starts the database's client, and prompts for the old password if necessary. `USER` is a
+   * placeholder for the user name.
+   */
   readonly client: string
-  /** What a person enters there to change the password. */
+  /** The statement that the user types into the database client to change the password. */
   readonly statement: string
 }
 
@@ -20,7 +24,9 @@ export const POSTGRESQL_ACCOUNT: Account = {
   statement: '\\password (it asks, and sends ALTER ROLE)',
 }
 
-/** @param setOwnPassword the statement for a user without rights, in which MariaDB and MySQL differ */
+/**
+ * @param setOwnPassword the SQL with which an unprivileged user changes their own password. It differs between MariaDB and MySQL.
+ */
 export function listMysqlAccounts(program: string, setOwnPassword: string): readonly Account[] {
   const client = `${program} -u USER -p`
   return [

@@ -1,4 +1,5 @@
-// The changes that runbook makes to the specs of services with volumes. They reach the swarm as those of `stacks/changes.ts` do.
+// Changes that runbook makes to services with volumes, such as stopping them or pinning them to a node. As in stacks/changes.ts,
+// each change is applied to the current spec just before it is sent to the swarm.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { HostName, Value } from '../../plan/step.ts'
@@ -20,12 +21,15 @@ import { countDockerApiLists, splitDockerApiLists } from './facts.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { RESTART_LABEL, userSpecsScript } from './scripts.ts'
 
-/** Placeholder for a pin's host. It stands for the node on which the service's task runs. */
+/** Use this as the `host` of a 'pin' change to pin the service to whichever node its task is running on. */
 export const NODE_OF_RUNNING_TASK = '.'
 
 export type ServiceChange = { readonly stack: string; readonly service: string } & (
   | { readonly change: 'pin'; readonly host: HostName }
-  /** Stops the service, and notes that it shall start again on `host`. One that runs with a pin returns to that. */
+  /**
+   * Stops the service, and labels it to restart on `host`. A running service that is already pinned to a node
+   * restarts on that node.
+   */
   | { readonly change: 'hold'; readonly host: HostName; readonly constraints?: readonly string[] }
   | { readonly change: 'start' | 'release' }
   | ({
@@ -50,7 +54,7 @@ function readRestartLabel({ Labels }: ServiceSpec) {
 
 const withoutRestartLabel = (spec: ServiceSpec) => applyPatch(spec, { Labels: { [RESTART_LABEL]: null } })
 
-/** Returns undefined if the spec stays. */
+/** Returns the changed spec, or undefined if there is nothing to change. */
 function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: string | undefined) {
   if (request.change === 'pin')
     return withPin(spec, request.host === NODE_OF_RUNNING_TASK ? runsOn : request.host)
@@ -60,11 +64,14 @@ function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: s
   if (hasNoRestartPending) return undefined
   const pinned = withPin(spec, savedHost)
   if (request.change === 'start') return changeReplicas(pinned, Number(savedReplicas))
-  // Taking the label off restarts no task.
+  // Removing a service label does not restart the service's tasks.
   return withoutRestartLabel(pinned)
 }
 
-/** A stopped service has no pin, so that the swarm can place it anew. */
+/**
+ * Scales the service to 0, and saves its replica count and node in a label. The constraint that pins it to a node is removed
+ * while it is stopped, so that the swarm can schedule it afresh.
+ */
 function stopAndLabelForRestart(spec: ServiceSpec, request: StopRequest): ServiceSpec {
   const replicasAfterRestart = readRestartLabel(spec).savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
   const Labels = { [RESTART_LABEL]: `${replicasAfterRestart} ${chooseHostToRestartOn(spec, request)}` }
@@ -77,7 +84,8 @@ function chooseHostToRestartOn(spec: ServiceSpec, request: StopRequest): HostNam
   const isMovingWithVolume = request.constraints !== undefined
   const wasUnpinnedByEarlierStop = readRestartLabel(spec).savedHost !== undefined
   if (isMovingWithVolume || wasUnpinnedByEarlierStop) return request.host
-  // A resumed restore stops its services again, of which some have moved with their volumes since the plan.
+  // Prefer the node to which the service is pinned now. A resumed restore stops its services again, and by then a service may
+  // have moved with its volume to a different node than the plan says.
   const currentHost = findPin(spec)
   return currentHost ?? request.host
 }
@@ -86,12 +94,13 @@ const SECOND_NS = 1e9
 const DEFAULT_HEALTH_INTERVAL_NS = 30 * SECOND_NS
 
 /**
- * Lets a loader's health be checked twice a second until the first success, in place of after each whole interval. Such failures
- * do not count, and the rules from then on stay. Engines before 25 ignore this.
+ * Speeds up the start of the temporary service that loads a dump. Its health check runs twice a second until
+ * it first passes, instead of once per interval. Failures during that time do not count, and afterwards the
+ * normal settings apply. Docker before 25 ignores this.
  */
 function hastenFirstHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec) {
   const { Test = [], Interval, StartPeriod } = ContainerSpec.Healthcheck ?? {}
-  // A check that comes from the image may have a longer start period there.
+  // Skip a health check that is defined in the image, because the image may set a longer start period.
   if (Test.length < 2) return {}
   return {
     Healthcheck: {
@@ -101,12 +110,16 @@ function hastenFirstHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec
   }
 }
 
-/** Returns the spec of a loader: a copy of the service that no client reaches. An isolated one has a network of its own name. */
+/**
+ * Returns the spec of a temporary copy of the service, which loads a dump and which no client can reach. With `isIsolated`, the
+ * copy is attached to a private network that has the same name as the copy.
+ */
 function copyServiceForLoadingDump(spec: ServiceSpec, request: ChangeOfKind<'loader'>, Name: string) {
   const Mounts = listLoaderMounts(spec.TaskTemplate.ContainerSpec.Mounts ?? [], request)
   const privateNetwork = { Target: Name }
   const TaskTemplate = {
-    // An early check may pass on an image's temporary server, which the scripts recognize only for known databases.
+    // Speed up the health check only for known databases. An image may start a temporary server to initialize its volume, and an
+    // early check could pass against that server. The scripts can detect such a server only for the databases that they know.
     ContainerSpec: { Labels: null, Mounts, ...(request.isKnownServer && hastenFirstHealthCheck(spec)) },
     Networks: request.isIsolated ? [privateNetwork] : null,
     RestartPolicy: { Condition: 'none' },

@@ -1,7 +1,11 @@
-// Holds a trial's copy against the live service. A backup's own count comes from the commands that made it, and shares their mistakes.
+// Compares the data of a test restore with the live service. Comparing with the row count in the backup is not enough: the same
+// commands produced the backup and that count, so both may miss the same data.
 import { SERVERS } from './databases.ts'
 
-/** Up to this age of a backup set, growth cannot explain why the live service has twice its data. */
+/**
+ * For a backup up to this age, it is suspicious if the live service has twice as much data. For an older
+ * backup, that may be growth.
+ */
 const FRESH_SECONDS = 3600
 
 const RECOGNIZED_SERVERS = Object.entries(SERVERS).filter(([, { files }]) => files.length > 0)
@@ -19,7 +23,10 @@ export const SERVER_CONSTANTS = {
     .join(' -o '),
 }
 
-/** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param backupTime in RFC 3339 format */
+/**
+ * Returns the environment variables for the scripts compareDatabase.sh and compareEmptyCopy.sh.
+ * @param backupTime in RFC 3339 format
+ */
 export function buildEnvToCompareRestoreWithLive(
   liveVolume: string,
   backupTime: string | undefined,

@@ -9,23 +9,33 @@ import { isDatabaseServer } from './declared.ts'
 /** Shell commands that run in a service's container. `$CONTAINER_ARGUMENTS` has the container's arguments, one in each line. */
 export interface DumpCommands {
   readonly dump: string
-  /** Reads the dump on standard input, in a copy of the service that has just set an empty volume up. */
+  /**
+   * Loads the dump from standard input. It runs in a temporary copy of the service, which has just initialized an empty volume.
+   */
   readonly load: string
-  /** Prints one number; '' if the dump's size is compared. */
+  /**
+   * Prints a number, such as the row count, with which a restore is verified. If this is '', the dump's size is compared instead.
+   */
   readonly count: string
   readonly unit: string
-  /** Prints what the server has, in the form that inventory.sh describes; '' for custom commands. `$IS_COPY` is set in a loader. */
+  /**
+   * Lists the database's contents, such as tables and row counts, in the format that inventory.sh describes. `$IS_COPY` is set
+   * when it runs in the temporary service that loads a dump. It is '' if the playbook has its own dump commands.
+   */
   readonly inventory: string
-  /** Ends with 0 once the server answers; '' if only a dump can tell. */
+  /** Exits with 0 once the database server accepts queries. It is '' if the only way to find out is to try a dump. */
   readonly ready: string
-  /** Ends with 2 if the data is corrupt; '' if there is no such check. Only a trial runs it, so it may change the copy. */
+  /**
+   * Checks the database's integrity, and exits with 2 if the data is corrupt. It is '' if the database has no such check. The
+   * command may modify the data, because it runs only on the copy in a test restore.
+   */
   readonly check: string
 }
 
 /** Larger tables are only counted, since a checksum costs the live server as much as a dump. */
 const CHECKSUM_BYTES = 256 * 1024 ** 2
 
-/** @param script a server's inventory script, which reads `$checksum_bytes` */
+/** @param script lists a database's tables, and computes checksums for tables up to the size `$checksum_bytes` */
 function buildTableListAndRowCount(script: string): Pick<DumpCommands, 'inventory' | 'count'> {
   const checksumTablesUpTo = (bytes: number): string => `checksum_bytes=${bytes}`
   const listTables = `${checksumTablesUpTo(0)}\ntake_inventory() {\n${script}\n}\nitems=$(take_inventory)`
@@ -64,7 +74,8 @@ const REDIS = embedScript('products/volumes/redis.sh')
 
 const redis: DumpCommands = {
   dump: embedScript('products/volumes/redisDump.sh'),
-  // A server reads a dump only when it starts. With `appendonly` it reads that file alone, which may begin with a dump.
+  // Redis reads a dump only at startup, so write the dump to the file that it will read. With `appendonly`, Redis reads just the
+  // append-only file, but that file may begin with a dump.
   load: `${REDIS}
 folder=$(config dir) file=$(config dbfilename) appends=$(config appendonly) log=$(config appendfilename) logs=$(config appenddirname)
 cli config set save '' && cli config set appendonly no && cd "$folder" || exit
@@ -77,7 +88,7 @@ cat >"$file"`,
   unit: 'keys',
   ready: `${REDIS}
 cli dbsize`,
-  // The server has compared the dump's checksum when it started.
+  // No check is needed, because Redis verifies the dump's checksum when it starts.
   check: '',
 }
 
@@ -98,33 +109,48 @@ run_js "for (const database of listDatabases()) for (const { name, type } of lis
 
 /** The files with settings that a server keeps in its volume. They come back with its dump. */
 interface Settings {
-  /** The tests by which `find` selects them. */
+  /** The `find` expression that selects the settings files, such as `-name *.conf`. */
   readonly tests: string
-  /** The name of the file with the server's major version. Settings do not come back into another version. */
+  /** The file that holds the database's major version. Settings files are not restored into a different major version. */
   readonly versionFile?: string
-  /** For a server that gets the files before its first start: the command that writes the service's present password into them. */
+  /**
+   * A command that writes the service's current password into the restored settings files. Set for databases whose settings files
+   * are restored before the server first starts.
+   */
   readonly renewLogin?: string
 }
 
 export interface Server {
   readonly commands: DumpCommands
-  /** What begins a comment at the end of a dump, so that the server's own client can load a dump with its inventory. */
+  /**
+   * The database's comment prefix, such as `--`. Runbook appends a list of the tables to each dump as comments, so that the
+   * database's own client can still load the dump.
+   */
   readonly commentMark: string
-  /** Shell words for `find -name`, by which a trial recognizes the server's volume. Empty if another row has the same files. */
+  /**
+   * Patterns for `find -name`, by which a test restore recognizes a volume of this database. Empty if another entry in `SERVERS`
+   * already has the same patterns, as MariaDB does for MySQL.
+   */
   readonly files: readonly string[]
-  /** Matches the arguments with which the image starts a server only to set a volume up. It must not match its own text. */
+  /**
+   * A regular expression for the command line of the temporary server that the image starts to initialize a volume. The
+   * expression must not match its own source text, hence brackets as in `networkin[g]`.
+   */
   readonly temporaryServer?: string
   readonly settings?: Settings
-  /** True if all of a load takes effect at once, so that a restore can check it without starting the server again. */
+  /** True if a loaded dump takes full effect immediately, so that a restore can verify the data without restarting the server. */
   readonly loadsLive?: true
-  /** True if a trial accepts a copy of these files that was made while they changed. */
+  /** True if a test restore accepts database files that were copied while the server was writing to them. */
   readonly allowsLiveCopy?: true
-  /** The accounts whose passwords do not follow the service's variables. */
+  /** The accounts whose passwords stay the same when the service's environment variables change. */
   readonly accounts: readonly Account[]
   readonly versions: {
-    /** How many numbers name a major version: 1 for 17, and 2 for 11.4. */
+    /** How many components of the version number make up the major version: 1 for PostgreSQL 17, and 2 for MariaDB 11.4. */
     readonly majorParts: 1 | 2
-    /** The sentence on how a later major version takes the files over. Without it, only a dump leads there. */
+    /**
+     * Tells the user how a newer major version takes over the existing data files. If absent, an upgrade
+     * needs a dump and a reload.
+     */
     readonly upgrade?: string
   }
 }
@@ -194,7 +220,10 @@ export const findServer = (database: DatabaseName | undefined): Server | undefin
 export const isDumped = (decision: VolumeDecision | undefined): boolean =>
   isDatabaseServer(decision?.database) || decision?.dump !== undefined
 
-/** Returns the commands of a known server, or else the decision's own. Undefined if the volume is not dumped. */
+/**
+ * Returns the built-in commands for a known database, or the playbook's own `dump` and `load` commands. Returns undefined if the
+ * volume is not backed up by a dump.
+ */
 export function findDumpCommands(decision: VolumeDecision | undefined): DumpCommands | undefined {
   const { database, dump, load = '', count } = decision ?? {}
   if (isDatabaseServer(database))

@@ -1,4 +1,5 @@
-// The named volumes and bind mounts of the stacks, with the playbook's decision on each.
+// Lists the named volumes and bind mounts of the stacks. A volume's "decision" is its entry under `volumes` in the playbook,
+// which says how it is backed up.
 import { getOwn } from '../../plan/collections.ts'
 import type { DatabaseName, StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -6,7 +7,6 @@ import type { ServiceSpec } from '../stacks/compose/spec.ts'
 import { findValidStack, listStackSecrets } from '../stacks/declared.ts'
 import { explainUnfitFolder, isFolder, mayHoldData, nameMount } from './folders.ts'
 
-/** A service that mounts a volume. */
 export interface VolumeUser {
   readonly stack: StackSpec
   /** The service's key in the Compose files. */
@@ -15,18 +15,24 @@ export interface VolumeUser {
 }
 
 export interface Volume {
-  /** Docker's name, such as 'shop_orders', or the path of a bind mount. */
+  /** The volume's name in Docker, such as 'shop_orders', or the host path of a bind mount. */
   readonly name: string
-  /** The stack with the decision on the volume, or else the first that mounts it. `key` is its name in that stack's Compose files. */
+  /**
+   * The stack whose playbook entry configures this volume, or else the first stack that mounts it. `key` is the volume's name in
+   * that stack's Compose files.
+   */
   readonly stack: StackSpec
   readonly key: string
   readonly decision: VolumeDecision | undefined
   readonly users: readonly VolumeUser[]
-  /** The reason why its data is not a folder on one node, such as 'has a driver'. */
+  /**
+   * Set if the volume cannot be treated as a plain folder on a single node. It gives the reason, such as 'has
+   * a driver or its options'.
+   */
   readonly whyNotLocal: string | undefined
-  /** True if Docker creates it as an empty folder on each node on which a task mounts it. */
+  /** True if Docker creates the volume as an empty folder whenever a task starts on a node that does not have the volume yet. */
   readonly isCreatedEmpty: boolean
-  /** True if runbook records on which node it lies. */
+  /** True if runbook keeps track of which node has the volume's data. */
   readonly isTracked: boolean
 }
 
@@ -56,7 +62,8 @@ function toVolume(mounts: readonly Mount[]): Volume | undefined {
 }
 
 function hasOneCopyWorthKeeping({ decision: policy, external }: Mount, services: Volume['users']): boolean {
-  // Without a decision, an external volume may have any driver, a folder may be shared, and replicas may each want their own copy.
+  // The playbook may not say how to back up the volume. Then do not assume that its data is on one node if the volume is external
+  // (any driver), a bind mount (maybe a network share), or used by several replicas (maybe one copy each).
   const hasOneCopy = !external && services.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
   return !policy?.disposable && (hasOneCopy || isBackedUp(policy))
 }
@@ -98,16 +105,22 @@ export function isDatabaseServer(name: DatabaseName | undefined): name is Exclud
 export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
   (decision?.database ?? decision?.copy ?? decision?.dump) !== undefined
 
-/** Stands for the stack in a record that `docker stack rm` shall leave. */
+/**
+ * Runbook saves each volume's node in a swarm config that belongs to a stack. This placeholder is used instead of the stack's
+ * name if the config must survive `docker stack rm`.
+ */
 export const NO_STACK = '-'
 
-/** Returns the stack whose removal takes a volume's record along. The record of data that is backed up stays, as the data does. */
+/**
+ * Returns the stack that owns the swarm config in which the volume's node is saved. Removing that stack also removes the config.
+ * A volume that is backed up gets no owner, so that the config survives `docker stack rm` just as the data does.
+ */
 export function getHostRecordOwner({ decision, stack }: Volume): string {
   const mustOutliveStackRm = isBackedUp(decision)
   return mustOutliveStackRm ? NO_STACK : stack.name
 }
 
-/** Lists the tracked volumes of the services that the plan is for. */
+/** Lists the volumes whose node runbook keeps track of. With `--only`, lists just the volumes of the selected services. */
 export function listTrackedVolumes(topology: Topology): readonly Volume[] {
   const selections = topology.only?.stacks
   const isSelected = ({ stack, key }: VolumeUser): boolean =>
@@ -116,7 +129,9 @@ export function listTrackedVolumes(topology: Topology): readonly Volume[] {
   return listVolumes(topology).filter(({ isTracked, users }) => isTracked && users.some(isSelected))
 }
 
-/** Returns the service in whose container the volume is dumped and loaded. */
+/**
+ * Returns the service whose container runs the volume's dump and load commands. Undefined unless exactly one service qualifies.
+ */
 export function findDumpingService({ users, decision, stack }: Volume): VolumeUser | undefined {
   const replicated = users.filter(service => service.stack === stack && service.spec.Mode.Replicated)
   const chosenKey = decision?.service
@@ -124,13 +139,13 @@ export function findDumpingService({ users, decision, stack }: Volume): VolumeUs
   return candidates.length === 1 ? candidates[0] : undefined
 }
 
-/** Returns the name by which `status` and backup sets know the volume's data. */
+/** Returns the name under which the volume appears in backups and in `runbook status`. */
 export const nameVolumeData = ({ name }: Volume): string => `volume ${name}`
 
 export const getVolumePlaybookPath = ({ stack, key, decision: playbookEntry }: Volume): readonly string[] =>
   playbookEntry ? ['stacks', stack.name, 'volumes', key] : ['stacks', stack.name]
 
-/** Lists the references of the secrets that a volume's `dump`, `load` and `count` can read in their container. */
+/** Lists the playbook secrets that are visible in the container in which a volume's `dump`, `load` and `count` commands run. */
 export function listDumpSecrets(topology: Topology, volume: Volume): readonly string[] {
   return listStackSecrets(topology, findDumpingService(volume)?.stack ?? volume.stack)
 }

@@ -1,4 +1,5 @@
-// The shell scripts that dump a volume in its service, and load the dump in a loader: a copy of that service which no client reaches.
+// The shell scripts that dump and load a database. A dump runs in the live service. Loading happens in a "loader", which is a
+// temporary copy of the service that no client can reach.
 import { embedScript } from '../../embed/script.ts'
 import { SERVER_CONSTANTS } from './compareWithLive.ts'
 import { VOLUME_CONSTANTS } from './scripts.ts'

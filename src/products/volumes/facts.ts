@@ -1,4 +1,4 @@
-// The facts about volumes: the copies that a node has, and what the swarm does with them.
+// Queries about volumes: which volumes exist on a node, and which swarm services use them.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { isProgramMissing, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -15,13 +15,13 @@ import { findDumpingService, getHostRecordOwner, listTrackedVolumes, type Volume
 import { mayHoldData, nameMount } from './folders.ts'
 import { anonymousScript, copiesScript, RESTART_LABEL, VOLUME_RECORD_LABEL, usesScript } from './scripts.ts'
 
-/** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
+/** A volume as it exists on one node. `born` is the time at which it was created or replaced on that node, in Unix seconds. */
 export type Copy = {
   readonly name: string
   readonly born: number
   readonly isFilled: boolean
   readonly isRestored?: true
-  /** True if its service did not show the restored data, and no dump was made since. */
+  /** True if the restored data could not be confirmed in the running service after a restore, and no dump has been made since. */
   readonly isUncounted?: true
 }
 
@@ -45,7 +45,10 @@ export const copiesFact: Fact<readonly Copy[]> = {
   },
 }
 
-/** The queries about all volumes are looked up for each volume. With the same arguments, their long keys are built once. */
+/**
+ * The same query about all volumes is looked up once per volume. Its lookup key is long, and caching the query's arguments avoids
+ * building that key each time.
+ */
 const copiesArgsCache = new WeakMap<Topology, readonly string[]>()
 const usageArgsCache = new WeakMap<Topology, VolumeUsageArgs>()
 
@@ -56,7 +59,10 @@ export function volumeCopiesQuery(topology: Topology, host: HostName) {
   return factQuery(copiesFact, host, names)
 }
 
-/** The anonymous volumes at one path of a service. `hasData`: the service still has one there, and a task has written to one. */
+/**
+ * Summarizes the anonymous volumes that a service's tasks have had at one mount path. `hasData` is true if a current task still
+ * mounts such a volume, and any task has written to such a volume.
+ */
 type AnonymousVolume = {
   readonly stack: string
   readonly service: string
@@ -94,36 +100,47 @@ export function anonymousQuery({ stacks = [] }: Topology, host: HostName) {
   return factQuery(anonymousFact, host, names)
 }
 
-/** The swarm's record of where a volume lies. A deployment knows only the host; a backup or restore has seen the copy. */
+/**
+ * The node that has a volume's data, as saved in a swarm config. A deployment saves just `host`. A backup or a restore inspects
+ * the volume, and so also saves its creation time (`born`) and whether it had data (`wasFilled`).
+ */
 export type VolumeHostRecord = {
   readonly host: HostName
-  /** The time of the record, in Unix seconds. */
+  /** The time at which this information was saved, in Unix seconds. */
   readonly since: number
   readonly born?: number
   readonly wasFilled?: boolean
-  /** Identifies the restore that has put the data there. */
+  /** The id of the restore that filled the volume, if the data came from a backup. */
   readonly restore?: string
-  /** The nodes that were away while the volume was restored elsewhere. Their copies may have later data than the backup. */
+  /**
+   * Nodes that had the volume, but were unreachable when it was restored onto another node. They may have
+   * newer data than the backup.
+   */
   readonly formerHosts?: readonly HostName[]
 }
 
 type VolumeUses = {
-  /** `runsOn`: the hosts on which a task runs or starts with the volume. */
+  /**
+   * For each volume, `home` is its saved location, and `runsOn` lists the hosts on which a running or starting task mounts it.
+   */
   readonly volumes: {
     readonly [name: string]: { readonly home: VolumeHostRecord | null; readonly runsOn: readonly HostName[] }
   }
-  /** The services that runbook has stopped, and not yet released. */
+  /** The services that runbook has stopped for a backup or restore, and whose restart has not been completed yet. */
   readonly held: readonly string[]
-  /** The deployed services: their constraints, and their named volumes by path. */
+  /** For each deployed service, its placement constraints and a map from mount path to volume name. */
   readonly services?: {
     readonly [name: string]: { readonly constraints: readonly string[]; readonly mounts: Texts }
   }
-  /** For the script: the hosts of the volumes that are in use on one node, and have no record. */
+  /**
+   * Input for `recordScript`: a line `VOLUME STACK HOST` for each volume that is in use on exactly one node,
+   * and has no saved location.
+   */
   readonly unrecorded: string
 }
 
 type VolumeUsageArgs = {
-  /** The owner of its record, by volume. */
+  /** Maps each volume's name to the stack that owns the swarm config with the volume's location (see `getHostRecordOwner`). */
   readonly volumes: Texts
   readonly stacks: readonly string[]
 }
@@ -139,7 +156,10 @@ const [SWARM_WIDE_LISTS, LISTS_PER_STACK] = [2, 2]
 export const countDockerApiLists = (stacks: readonly string[]): number =>
   SWARM_WIDE_LISTS + LISTS_PER_STACK * stacks.length
 
-/** `usesScript` prints the nodes and the records, and then for each stack its services and its tasks. */
+/**
+ * Splits the output lines of `usesScript`: the nodes, the configs with the volume locations, and two lines
+ * per stack (services, tasks).
+ */
 export function splitDockerApiLists<Answer>([nodes, configs, ...servicesAndTasks]: readonly Answer[]) {
   const services = servicesAndTasks.filter((_, i) => i % 2 === 0)
   const tasks = servicesAndTasks.filter((_, i) => i % 2 === 1)
@@ -164,7 +184,7 @@ function parseRecordsServicesAndTasks(exit: Exit, args: Json | undefined) {
 
 const FORMER_HOST_FIELD = ' former='
 
-/** Formats the end of a record's line, which `parseHostRecord` reads. */
+/** Formats the ` former=HOST` fields at the end of a volume's saved location. `parseHostRecord` parses them. */
 export const formatFormerHostsOfVolumeRecord = (hosts: readonly HostName[] = []): string =>
   hosts.map(host => FORMER_HOST_FIELD + host).join('')
 
@@ -172,7 +192,9 @@ export const formatFormerHostsOfVolumeRecord = (hosts: readonly HostName[] = [])
 const VOLUME_HOST_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: (\S+)(?: .*)?)?)?)?$/
 const FORMER_HOSTS = /(?<= former=)\w[\w.-]*/g
 
-/** @throws Error if the record is bad, since a volume without one may be placed anywhere */
+/**
+ * @throws Error if the config is malformed. Ignoring it would be unsafe, since the volume's service could then start on any node.
+ */
 function parseHostRecord({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): VolumeHostRecord {
   const line = Buffer.from(Spec.Data, 'base64').toString().trim()
   const formerHosts = line.match(FORMER_HOSTS) ?? []

@@ -17,7 +17,10 @@ export function explainUnfitFolder(path: string): string | undefined {
 
 export const isFolder = (name: string): boolean => name.startsWith('/')
 
-/** Returns the name of the volume that a mount stands for, or '' if it has none. */
+/**
+ * Returns the name of a mount's volume, or the host path for a bind mount. Returns '' for other mounts, such
+ * as anonymous volumes.
+ */
 export function nameMount({ Type, Source = '' }: Pick<Mount, 'Type' | 'Source'>): string {
   if (Type === 'bind') return posix.normalize(Source).replace(/(.)\/$/, '$1')
   return Type === 'volume' ? Source : ''

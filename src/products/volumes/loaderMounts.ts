@@ -1,20 +1,30 @@
-// The mounts of a loader: the copy of a service that loads a dump. It must write to nothing that the service itself uses.
+// A dump is loaded by a temporary copy of the service, the loader. This file chooses the loader's mounts so that it cannot write
+// to anything that the real service uses.
 import type { Mount } from '../stacks/compose/spec.ts'
 import { nameMount } from './folders.ts'
 
 export type LoaderVolumes = {
   readonly volume: string
-  /** The volume that takes its place. */
+  /** The new volume that receives the restored data. It is mounted in place of `volume`. */
   readonly staging: string
   readonly disposable: readonly string[]
-  /** True if Docker shall not give the new volume the owner of the image's folder. */
+  /**
+   * True to mount the new volume with `NoCopy`, so that Docker does not change its owner to the owner of the folder in the image.
+   */
   readonly keepsOwner?: true
 }
 
-/** The folders for sockets and logs. A server must write there, and a socket there would lead to the live server. */
+/**
+ * Matches folders for sockets and logs. The temporary service that loads a dump gets empty volumes there, because a database
+ * server must be able to write to these folders, and a shared socket would connect to the live server.
+ */
 const SCRATCH_FOLDER = /^(\/var)?\/(run(?!\/secrets)|tmp|log)(\/|$)/
 
-/** Other mounts become read-only. If they are disposable, or for sockets and logs, an anonymous volume replaces them. */
+/**
+ * Returns the mounts for the temporary service that loads a dump. `volume` is replaced with the new volume,
+ * and other mounts become read-only. Mounts for disposable data, sockets and logs are replaced with anonymous
+ * volumes instead, so that they stay writable.
+ */
 export function listLoaderMounts(
   mounts: readonly Mount[],
   { volume, staging, disposable, keepsOwner }: LoaderVolumes,

@@ -7,7 +7,10 @@ const isDatabase = ({ how, database }: DataPart): boolean => how === 'dump' || d
 
 const listNames = (parts: readonly DataPart[]): string => parts.map(({ name }) => name).join(', ')
 
-/** Lists the stacks that have files and a database among these parts, which were not all saved during one stop. */
+/**
+ * Lists the stacks whose backup may be inconsistent: it has both files and a database, and they were not all
+ * saved while the services were stopped.
+ */
 export function listStacksFromDifferentMoments(topology: Topology, parts: readonly DataPart[]) {
   return (topology.stacks ?? []).flatMap(({ name: stack }) => {
     const volumes = listVolumes(topology).filter(volume => volume.stack.name === stack)

@@ -1,4 +1,5 @@
-// The ops and steps that backup and restore share: recording a volume's host, and stopping its services for a while.
+// Steps that backup and restore have in common: saving which node has a volume, and temporarily stopping the
+// services that use it.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
 import { factQuery } from '../../plan/fact.ts'
@@ -27,7 +28,7 @@ export function buildRecordOp(manager: HostName, lines: Value): Op {
   return volumeScriptOp(manager, recordScript, 'record', [], { stdin: lines })
 }
 
-/** A service to stop, and the host on which it starts again. */
+/** A service to stop, and the host on which it will be restarted. */
 export type ServiceToStop = VolumeUser & { readonly host: HostName }
 
 /** Lists the services that run with these volumes. Jobs are left alone, since they would run once more. */
@@ -40,7 +41,9 @@ export function listServicesToStop(
   return [...uniqueByName.values()]
 }
 
-/** Returns the label with which a service that is created without tasks counts as stopped by runbook. */
+/**
+ * Returns the label that marks a service as stopped by runbook. It is used for services that a restore creates with 0 replicas.
+ */
 export function buildHeldLabel({ spec, host }: ServiceToStop): Texts {
   return { [RESTART_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
@@ -63,7 +66,10 @@ export function buildStopServicesOp(manager: HostName, services: readonly Servic
   return buildServiceChangeOp(manager, services.map(toStopChange), { script: changeScript, name: 'hold' })
 }
 
-/** Records a volume's new host, and leads its stopped services there, with the constraints of the Compose files. */
+/**
+ * Saves that a volume has moved to another host, and makes its stopped services restart on that host. The services' placement
+ * constraints are reset to those in the Compose files.
+ */
 export function buildRetargetServicesOp(
   manager: HostName,
   servicesWithNewHost: readonly ServiceToStop[],
@@ -84,7 +90,7 @@ export function listReadyChecks(manager: HostName, services: readonly VolumeUser
   })
 }
 
-/** Waits until the services run or one has failed, and then fails with that task's error and last lines. */
+/** Waits until the services are running or a service has failed. On failure, reports the task's error and its last log lines. */
 function buildStartWaitOps(manager: HostName, services: readonly VolumeUser[]): readonly Op[] {
   const withinSeconds = Math.max(...services.map(({ stack }) => stack.timeoutSeconds))
   return [...Map.groupBy(services, ({ stack }) => stack.name)].flatMap(([stack, own]) => {
@@ -99,18 +105,22 @@ function buildStartWaitOps(manager: HostName, services: readonly VolumeUser[]): 
 interface Pause {
   readonly manager: HostName
   readonly section: string
-  /** Sets the steps' ids apart from those of another pause. */
+  /**
+   * A name that goes into the ids of the stop and start steps, to keep the ids unique when a plan stops services more than once.
+   */
   readonly name: string
   readonly services: readonly ServiceToStop[]
-  /** The steps that run while the services are stopped. */
   readonly steps: readonly Step[]
-  /** The group of steps, if the services shall start again after a failure too. */
+  /** If set, the steps form a cleanup group with this name, so that the services are restarted even if a step fails. */
   readonly group: string | undefined
-  /** Without a group: returns the step from whose beginning on the service has its data, and so starts again after a failure. */
+  /**
+   * Used if `group` is undefined. Returns the first step at which the service's data is complete. If that step or a later step
+   * fails, the service is restarted anyway.
+   */
   readonly findSafeStep?: (service: ServiceToStop, stop: Step) => Step | undefined
 }
 
-/** Puts steps between one that stops their services and one that starts them. */
+/** Wraps `pause.steps` in a step that stops the given services and a step that starts them again. */
 export function pauseServices(topology: Topology, pause: Pause): readonly Step[] {
   const { manager, section, name, services, steps, group } = pause
   if (services.length === 0) return steps
@@ -154,10 +164,11 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     withinSeconds: 10,
     ...(group === undefined ? { undo: NO_UNDO } : { cleanup: { group, part: 'always' } }),
   }
-  // A service that is not deployed yet counts as stopped, and is held by a later step.
+  // A service that is not deployed yet counts as stopped. A later step creates it with the label for stopped services.
   const body = steps.length === 0 ? [] : [stop, ...steps.map(step => ({ ...step, afterwards }))]
   if (group !== undefined) return [...body.map(step => ({ ...step, within: [group] })), start]
-  // A rescue does not wait for health, which may depend on a service that stays stopped.
+  // These steps restart individual services after a failure. They do not wait for a service to become healthy, because it may
+  // depend on another service that stays stopped.
   const rescues: Step[] = []
   const grouped = body.map(step => {
     const free = services.filter(service => pause.findSafeStep?.(service, stop)?.id === step.id)

@@ -3,7 +3,7 @@ import { embedScript } from '../../embed/script.ts'
 import { MAY_NOT_FIT } from '../../findings/volumes.ts'
 import { SPARE_MB } from '../backupSets/scripts.ts'
 
-/** The megabytes that the folder `$data` takes on its disk. */
+/** Shell expression for the disk usage of the folder `$data`, in megabytes. */
 export const VOLUME_MB = '$(du -sm "$data" 2>/dev/null | cut -f 1)'
 
 export const ROOM = embedScript('products/volumes/room.sh', { SPARE_MB, MAY_NOT_FIT })

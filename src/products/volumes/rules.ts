@@ -13,12 +13,12 @@ import {
 } from './declared.ts'
 
 const KINDS = ['database', 'copy', 'dump', 'elsewhere', 'disposable'] as const
-/** The keys that make sense only beside another. */
+/** Maps each key of a volume's playbook entry to another key that it requires. For example, `dump` requires `load`. */
 const COMPANIONS = { stop: 'copy', dump: 'load', load: 'dump', count: 'dump', service: 'dump' } as const
 
 export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
   const stacks = (topology.stacks ?? []).filter(({ volumes, files }) => volumes && files.length > 0)
-  // The volumes of a Compose file that cannot be read are not known.
+  // Skip this check if the Compose files have errors, because their volumes are then unknown.
   if (
     stacks.length === 0 ||
     checkStacks(topology)
@@ -37,7 +37,10 @@ export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
   })
 }
 
-/** A stop costs downtime, and without one the files and the database may not agree. Only the playbook can choose. */
+/**
+ * If a stack has both files and a database, the playbook must set `stop` explicitly. There is no safe default: stopping the
+ * services during the backup causes downtime, and not stopping them may save files that do not match the database.
+ */
 function checkStopIsChosen(volumesOfStack: readonly Volume[]): readonly Finding[] {
   const database = volumesOfStack.find(({ decision }) => decision?.database ?? decision?.dump)
   if (!database) return []
@@ -59,7 +62,7 @@ function findViolation(
 ): Violation | undefined {
   const volume = volumesOfStack.find(candidate => candidate.key === key)
   if (volume) return findContradiction(decision) ?? findBackupObstacle(volume)
-  // A misspelt name is harmless only if nothing is to be kept.
+  // The playbook names a volume that no service mounts, which may be a typo. That is harmless if the entry is `disposable`.
   if (decision.disposable) return undefined
   const knownKeys = volumesOfStack.map(known => known.key)
   return [

@@ -24,7 +24,10 @@ import { VOLUME_MB } from './room.ts'
 
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
 export const VOLUME_RECORD_LABEL = 'runbook.volume'
-/** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
+/**
+ * The label that marks a service as stopped by runbook. Its value, `REPLICAS HOST`, gives the replica count
+ * and the node for the restart.
+ */
 export const RESTART_LABEL = 'runbook.held'
 
 export const SERVICE_LABEL = 'com.docker.swarm.service.name'
@@ -40,7 +43,10 @@ export const VOLUMES = embedScript('products/volumes/volumes.sh', VOLUME_CONSTAN
 export const copiesScript = embedScript('products/volumes/listCopies.sh', VOLUME_CONSTANTS)
 export const ANONYMOUS = embedScript('products/volumes/anonymous.sh', VOLUME_CONSTANTS)
 
-/** Arguments: the stacks. Prints the anonymous volumes of their tasks on this host. One request tells which stacks have any. */
+/**
+ * Prints the anonymous volumes of the stacks' tasks on this host. A first request finds out which stacks have such volumes, so
+ * that the other stacks can be skipped. Arguments: the names of the stacks.
+ */
 export const anonymousScript = `${VOLUMES}
 ${ANONYMOUS}
 all=$(api --fail "http://localhost/containers/json?all=1&$(filter ${STACK_LABEL})") || exit
@@ -51,7 +57,10 @@ done`
 
 export const setAsideScript = embedScript('products/volumes/setAside.sh', VOLUME_CONSTANTS)
 
-/** Arguments: the stacks. Prints one line each: the nodes, the records of the volumes, and the services and tasks of each stack. */
+/**
+ * Prints one line of JSON each for the nodes, the configs with the volume locations, and each stack's services and tasks.
+ * Arguments: the names of the stacks.
+ */
 export const usesScript = `${API}
 for stack; do
   shift
@@ -61,7 +70,10 @@ api http://localhost/nodes "http://localhost/configs?$(filter ${VOLUME_RECORD_LA
 
 export const recordScript = embedScript('products/volumes/recordHome.sh', VOLUME_CONSTANTS)
 
-/** Arguments: `VOLUME` for each. Leaves a volume that is missing here without its folder, so that no task can start with it. */
+/**
+ * Prevents tasks from starting on this host with an empty volume. Each volume that the host lacks is created, and its data folder
+ * is then removed, so that mounting it fails. Arguments: the names of the volumes.
+ */
 export const barScript = `${VOLUMES}
 for name; do
   find_volume "$name" || { docker volume create "$name" >/dev/null && find_volume "$name" && rmdir "$data"; } || exit
@@ -69,26 +81,37 @@ done`
 
 export const LOADER_NAME = embedScript('products/volumes/loaderName.sh')
 
-/** Arguments: a service, then those of `usesScript`. Prints the name of the service's loader last. */
+/**
+ * Runs `usesScript`, and then prints the name of the temporary service that loads dumps for SERVICE. Arguments: SERVICE STACK…
+ */
 export const userSpecsScript = `${LOADER_NAME}
 name=$1
 shift
 ${usesScript} || exit
 name_loader`
 
-/** Arguments: the services to stop or start. Removes their loaders, and sends the requests on standard input. */
+/**
+ * Removes any temporary dump-loading copies of the given services, and then sends the service updates from standard input.
+ * Arguments: the services to stop or start.
+ */
 export const changeScript = `${SEND_REQUESTS}
 ${LOADER_NAME}
 for name; do api --output /dev/null --request DELETE "http://localhost/services/$(name_loader)" || exit; done
 send_requests`
 
-/** Does what `changeScript` does, then `recordScript` with `$RECORD`. As one job, no interruption comes between the two. */
+/**
+ * Updates the services (`changeScript`), and then saves the volume's new location from `$RECORD` (`recordScript`). Both run as a
+ * single command on the host, so that an interrupted run cannot stop between them.
+ */
 export const rehomeScript = `${changeScript}
 printf %s "$RECORD" | (
 ${recordScript}
 )`
 
-/** Standard input: the member `failure` of `stack.tasks`. */
+/**
+ * Reports a service that failed to start, with its task's logs. Standard input: `TASK-ID REASON`, or an empty
+ * line if nothing failed.
+ */
 export const reportStartScript = `read -r task reason
 [ -n "$task" ] || exit 0
 echo "$reason" >&2
@@ -96,7 +119,10 @@ ${SHOW_FAILED_TASK}`
 
 export const roomScript = embedScript('products/volumes/checkRoom.sh', VOLUME_CONSTANTS)
 
-/** Takes the arguments of `roomScript` for one volume. Clears what an earlier attempt has left, and checks the room. */
+/**
+ * Deletes the staging volume and archive that an earlier attempt may have left, and then checks the free disk space.
+ * Arguments: the six arguments that `roomScript` takes for one volume.
+ */
 export const clearStagingAndCheckSpaceScript = `${VOLUMES}
 remove_volume "$1" && { [ -n "$KEEPS_ARCHIVE" ] || rm -f "$2"; } && (umask 077 && mkdir -p "\${2%/*}") || exit
 ${roomScript}`

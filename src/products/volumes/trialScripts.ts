@@ -1,5 +1,7 @@
-// The shell scripts of a trial restore. They fill a volume as a restore does, but data that does not come back is a verdict, and
-// no failed step: the other volumes are still tried. All take the trial's volume and its archive first. Notes lie beside that archive.
+// The shell scripts of a test restore. They fill a temporary volume as a real restore would. Data that cannot be restored is
+// reported as a result rather than as a failed step, so that the other volumes are still tested.
+// The first two arguments of each script are the temporary volume and the path of the archive. The scripts keep their state in
+// files next to the archive.
 import { embedScript } from '../../embed/script.ts'
 import { SERVER_CONSTANTS } from './compareWithLive.ts'
 import { SIZE_COPY } from './room.ts'
@@ -10,7 +12,10 @@ export const removeLoaderScript = embedScript('products/volumes/removeLoader.sh'
 export const discardScript = `${VOLUMES}
 remove_volume "$1" && rm -rf "\${2%/*}"`
 
-/** Further arguments: the archive's megabytes, the live volume, and the megabytes that its data took or ''. */
+/**
+ * Begins a test restore by checking the free disk space. After the two common arguments, it takes the archive's size in MB, the
+ * live volume's name, and the size of the backed-up data in MB or ''.
+ */
 export const beginScript = `${discardScript} || exit
 ${SIZE_COPY}
 size_copy "$4" "$5" "$3"
@@ -20,7 +25,7 @@ date +%s >"$2.began"`
 
 const TRIAL_CONSTANTS = { ...VOLUME_CONSTANTS, ...SERVER_CONSTANTS }
 
-/** The scripts that fill a volume, for a trial. */
+/** The scripts with which a test restore fills and checks its temporary volume. */
 export const TRIAL_SCRIPTS = {
   unpack: embedScript('products/volumes/trialUnpack.sh', TRIAL_CONSTANTS),
   configure: embedScript('products/volumes/trialConfigure.sh', TRIAL_CONSTANTS),
@@ -28,7 +33,10 @@ export const TRIAL_SCRIPTS = {
   check: embedScript('products/volumes/trialCheck.sh', TRIAL_CONSTANTS),
 }
 
-/** Prints `passed SECONDS PART: COUNT[, but WARNING]` or `failed SECONDS PART`, or nothing if the trial was cut short. */
+/**
+ * Prints the result of a test restore: `passed SECONDS PART: COUNT[, but WARNING]` or `failed SECONDS PART`. Prints nothing if
+ * the test was interrupted.
+ */
 export const verdictScript = '[ ! -e "$2.verdict" ] || cat "$2.verdict"'
 
 export function parseVerdict(line: string) {
