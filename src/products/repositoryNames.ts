@@ -79,7 +79,10 @@ export const isTag = (reference: string): boolean => !reference.includes(':')
 export const formatImageName = (repository: string, reference: string): string =>
   `${repository}${isTag(reference) ? ':' : '@'}${reference}`
 
-/** Returns a repository's name in the old registry. Flags use this name, also on the way back. */
+/**
+ * Returns a repository's name in the old registry. Flags such as `--only` always use that name, even when
+ * images are copied back from the new registry.
+ */
 export const getRepositoryNameUsedInFlags = (
   { source, target }: RepositoryPair,
   { reverse }: Selection,
@@ -112,7 +115,7 @@ export function listNamedDigests(names: RepositoryPair, selection: Selection): r
   })
 }
 
-/** True if `--only` selects nothing of a repository but single images. */
+/** True if `--only` does not select the whole repository. It may still select single images, as in `--only team/app@sha256:…`. */
 export function isLimitedToNamedImages(names: RepositoryPair, selection: Selection): boolean {
   const { only: selectedPatterns } = selection
   if (selectedPatterns === undefined) return false
@@ -127,7 +130,7 @@ export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, select
   return !listNamedDigests(names, selection).includes(imageThatTagDescribes)
 }
 
-/** True if `--except` names an image without a tag, or all tags of its repository. */
+/** True if `--except` excludes an untagged image, either by its digest or by a pattern for all tags, such as `team/app:*`. */
 export function isDigestExcludedFromCopy(
   names: RepositoryPair,
   digest: string,
@@ -161,7 +164,10 @@ export function pairRepositories(
   return { pairs: [...pairs.values()], problems }
 }
 
-/** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
+/**
+ * Returns patterns, such as 'team/*', for the repositories of a source namespace that may be copied, given the `--only`,
+ * `--except` and `--map` flags. The patterns use the names in the old registry.
+ */
 export function listPatternsToCopyOfNamespace(namespace: string, selection: Selection): readonly string[] {
   const wholeNamespace = `${namespace}/*`
   return [wholeNamespace, ...listSubsetsWithOwnRenameRule(wholeNamespace, selection)].flatMap(source => {

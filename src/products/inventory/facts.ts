@@ -42,7 +42,10 @@ export function accessRegistryMember(spec: RegistrySpec, host: HostName, facts: 
   return { host, args: { catalog: 'v2', url, ...buildTestLoginQueryArgs(spec) } }
 }
 
-/** Lists the hosts at which the registry can be asked, without those known to be down. A mirror has no images of its own. */
+/**
+ * Lists the hosts through which runbook can query the registry, except for hosts that are known to be down. The list is empty for
+ * a pull-through mirror, which has no images of its own.
+ */
 export function listRegistryAccesses(topology: Topology, facts: Facts): readonly RegistryAccess[] {
   const [dtrTopology, { registry }] = [asDtrTopology(topology), topology]
   const areHostsUnread = isBeforeFirstQuery(facts)
@@ -57,8 +60,10 @@ export function listRegistryAccesses(topology: Topology, facts: Facts): readonly
 }
 
 /**
- * Returns the args by which an inventory looks for most layers in the open registry's folder, or undefined if it pulls all.
- * Beside restic, which sends only what is new and verifies all that it restores, a request for each layer would take most of the time.
+ * A backup verifies the images by requesting each layer from the registry. With restic, which uploads just the new data and
+ * verifies everything that it restores, those requests would take most of the time. So most layers are looked up in the storage
+ * folder of the open-source registry instead.
+ * Returns that folder and its owner, or undefined if all layers have to be requested.
  */
 export function findStorageArgs({ backup, registry, dtr, storage }: Topology) {
   const folder = getStorageFolder(storage)
@@ -111,20 +116,23 @@ export function inventoryPageQuery({ host, args }: RegistryAccess, after: string
 
 type SampleQuery = TypedQuery<Inventory | InventoryFailure>
 
-/** Returns the query for a few of the users' images, or none if no host serves the registry. */
+/** Returns a query that test-pulls a few of the users' images. The list is empty if no host serves the registry. */
 export function listImageSampleQueries(topology: Topology, facts: Facts): readonly SampleQuery[] {
   return listRegistryAccesses(topology, facts)
     .slice(0, 1)
     .map(({ host, args }) => factQuery(sampleFact, host, args))
 }
 
-/** Returns the sample of the users' images. Undefined if it was not taken. */
+/** Returns the result of test-pulling a few of the users' images, or undefined if that test has not run. */
 export function findImageSample(topology: Topology, facts: Facts): Inventory | InventoryFailure | undefined {
   const [query] = listImageSampleQueries(topology, facts)
   return (query && lookUpAnswer(query, facts)) ?? undefined
 }
 
-/** Lists the sample query for every host, for a plan that must name its queries before it knows which host serves. */
+/**
+ * Returns, for every registry host, the query that test-pulls a few images. Some plans must list their
+ * queries before it is known which host is up.
+ */
 export function listImageSampleQueriesOfAllHosts(topology: Topology): readonly SampleQuery[] {
   const noFactsYet: Facts = new Map()
   return listRegistryAccesses(topology, noFactsYet).map(({ host, args }) => factQuery(sampleFact, host, args))

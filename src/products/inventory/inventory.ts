@@ -11,17 +11,20 @@ export type ListedTag = {
   readonly isUnchecked?: true
 }
 
-/** The tags that a registry lists, each checked as a client would pull it. */
+/** The list of a registry's tags, with the result of a test pull for each tag. */
 export type Inventory = {
   readonly tags: readonly ListedTag[]
   /** True if these are all tags of the registry. */
   readonly isWhole: boolean
-  /** The repository behind which the next page begins. */
+  /** Set if the listing has another page. That page begins after the repository with this name. */
   readonly more?: string
   readonly unlisted?: never
 }
 
-/** The reason why a registry did not list its images. `isDenied` is true if it works, but the login lacks the right. */
+/**
+ * The reason why a registry did not list its images. `isDenied` means that the registry works, but refused
+ * the login (HTTP 401 or 403).
+ */
 export type InventoryFailure = {
   readonly unlisted: string
   readonly isDenied: boolean
@@ -46,7 +49,10 @@ export function parseInventory(text: string): Inventory | InventoryFailure | und
   return { tags, isWhole, ...(hasNextPage && { more: detail }) }
 }
 
-/** Parses a sample, whose requests have short timeouts. A sample with unchecked tags and no broken one gives no verdict. */
+/**
+ * Parses the result of test-pulling a few tags. These pulls have short timeouts, so a timeout does not prove that a tag is
+ * broken. If some pulls time out and no tag is known to be broken, the result is a failure that says "did not answer in time".
+ */
 export function parsePullSample(text: string): Inventory | InventoryFailure | undefined {
   const inventory = parseInventory(text)
   if (!inventory?.tags) return inventory
@@ -89,12 +95,12 @@ export function listUncheckedTags({ tags }: Pick<Inventory, 'tags'>): readonly L
   return tags.filter(({ isUnchecked }) => isUnchecked)
 }
 
-/** The state of the expected tags in a registry. */
+/** The result of comparing the tags that a registry should have with the tags that it actually has. */
 export interface Comparison {
   readonly expected: number
   /** Expected tags that cannot be pulled, or that the registry does not list. */
   readonly missing: readonly ListedTag[]
-  /** Expected tags for which the registry gave no verdict. */
+  /** Expected tags whose test pull was inconclusive, for example because of a timeout. */
   readonly unchecked: readonly ListedTag[]
   /** Expected tags that can be pulled, but name another image now. */
   readonly moved: readonly ListedTag[]
@@ -126,7 +132,10 @@ export function formatTagShare(part: number, total: number): string {
   return `${formatCount(part)} of ${formatCount(total)} ${total === 1 ? 'tag' : 'tags'}`
 }
 
-/** Says what an inventory has shown of its sound tags, and how, if that was not by pulls alone. */
+/**
+ * Returns the wording with which a report says that tags were verified: either by pulling them, or partly by looking for their
+ * layers in the storage folder.
+ */
 export function describeHowTagsWereVerified(usesStorage: boolean): {
   readonly claim: string
   readonly method: readonly string[]

@@ -11,24 +11,29 @@ export type ImageLoss = {
   /** The time at which runbook first saw the loss, in RFC 3339 format. */
   readonly since: string
   readonly symptom: string
-  /** The id of DTR's swarm. A DTR in another swarm has not had this loss. */
+  /** The id of the swarm in which DTR ran when the images were lost. The loss does not apply to a DTR in another swarm. */
   readonly swarm?: string
-  /** The newest backup set, which this loss has marked. */
+  /** The name of the newest backup that runbook has flagged as incomplete because of this loss. */
   readonly markedSet?: string
-  /** A backup set whose restore has not brought everything back. */
+  /** The name of a backup that was already restored, but did not bring back all lost images. */
   readonly triedSet?: string
 }
 
 /**
- * The file in which the registry's hosts remember a loss, since new pushes and test images hide its traces.
- * A note without `loss` ends the loss. Deleting the file would let a host that was off meanwhile bring the loss back.
+ * A file on each registry host which records that images were lost. It is needed because later pushes, including those of
+ * runbook's test images, hide the signs of the loss.
+ * When the loss is resolved, the file is rewritten without `loss`. If it were deleted instead, the outdated file of a host that
+ * was off at that time would make runbook report the loss again.
  */
 export type LossNote = {
   readonly format: typeof LOSS_NOTE_FORMAT
-  /** Number of the note, raised with each change. The note with the highest one counts. */
+  /** Increases with each change of the file. If the hosts have different files, the highest revision wins. */
   readonly revision: number
   readonly loss?: ImageLoss
-  /** The storage of a backup set that was restored into another one. It may come back, with images that the set lacks. */
+  /**
+   * The storage that the registry used before a backup was restored into a different storage. The old storage may become
+   * available again, and may hold images that the backup lacks.
+   */
   readonly formerStorage?: string
 }
 

@@ -80,7 +80,8 @@ const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/^40[13] (?!no token)/, LOGIN_REFUSED],
   [/^405/, 'a member is read-only'],
   [/^503/, 'a member does not reach its storage'],
-  // curl before 7.49 cannot verify a name at another address.
+  // curl before 7.49 lacks `--connect-to`, which is needed to verify the certificate's host name while
+  // connecting to an IP address.
   [/^000 curl: \((51|60|77)\)|option --connect-to/, UNVERIFIED],
   [
     /^000 curl: \((35|52|56)\)/,
@@ -134,7 +135,10 @@ export function listPushPullTestQueries(
   )
 }
 
-/** Returns the queries that test each member as a client would, all with the same image. A read-only member is known without a test. */
+/**
+ * Returns the queries that test a pull and a push on each registry host. All hosts are tested with the same image. Hosts in
+ * read-only mode are skipped, because it is already known that they refuse pushes.
+ */
 export function listMemberTestQueries(topology: Topology, facts: Facts): readonly TypedQuery<ClientResult>[] {
   const { registry: spec } = topology
   const pusher = spec && chooseClientHost(spec, facts)
@@ -150,7 +154,7 @@ export function listMemberTestQueries(topology: Topology, facts: Facts): readonl
   })
 }
 
-/** @param pusher the member whose test image is pulled */
+/** @param pusher each registry host pushes its own test image; the test pulls the image of this host */
 function buildTestArgs(topology: Topology, spec: RegistrySpec, pusher: HostName) {
   const { digest, configDigest } = testImage(topology.name, pusher)
   return {
@@ -164,7 +168,10 @@ function buildTestArgs(topology: Topology, spec: RegistrySpec, pusher: HostName)
   }
 }
 
-/** Members that do not answer by SSH may still serve. A balancer's host or a wiped member can tell, and gets no password for that. */
+/**
+ * Registry hosts that are unreachable by SSH may still serve clients. To find out, these queries ping the registry from a load
+ * balancer host, or from a registry host that was wiped. The pinging host is not given the registry password.
+ */
 function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, facts: Facts) {
   const balancers = findManagedBalancer(topology)
   if (!balancers?.registry) return []
@@ -213,7 +220,7 @@ export function listClientResults(topology: Topology, facts: Facts): readonly Cl
   return listPushPullTestQueries(topology, facts).flatMap(query => lookUpAnswer(query, facts) ?? [])
 }
 
-/** True if the registry has answered, and the pull has failed for a reason that concerns only the test. */
+/** True if the test pull failed for a reason that does not affect real clients, such as a missing test image. */
 export function isPullFailureSpecificToTest({ pull }: ClientResult): boolean {
   return [NO_TEST_IMAGE, LOGIN_REFUSED, ONLY_ANSWERS].some(reason => pull.startsWith(reason))
 }

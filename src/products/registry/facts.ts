@@ -130,7 +130,7 @@ export const registryFacts: readonly Fact[] = [
   settingsFact,
 ]
 
-/** @param endpoint the port and scheme to ask at, if not the playbook's */
+/** @param endpoint overrides the port and URL scheme from the playbook */
 export function registryMemberQuery(
   spec: RegistrySpec,
   host: HostName,
@@ -144,7 +144,10 @@ export function getUrlScheme({ certificates }: RegistrySpec): 'http' | 'https' {
   return certificates === undefined ? 'http' : 'https'
 }
 
-/** Returns the account that pushes and pulls test images: the token server's account, or else the first user. */
+/**
+ * Returns the account with which runbook pushes and pulls its test images. This is `tokenServer.account` if the registry uses a
+ * token server, and otherwise the first entry of `users`.
+ */
 export function chooseTestAccount({ users = {}, tokenServer }: RegistrySpec) {
   if (tokenServer) return tokenServer.account
   const [firstUser] = Object.entries(users).map(([username, password]) => ({ username, password }))

@@ -11,7 +11,10 @@ import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { belongsScript } from './scripts.ts'
 import { readBalancerServerStates, listServersInBalancers } from '../balancer/facts.ts'
 
-/** Returns the query that lists the marker files which registry hosts leave in the shared storage. Empty if hosts cannot read the storage. */
+/**
+ * Each registry host leaves a marker file in the shared storage. Returns the query that lists these files, or an empty list if
+ * hosts cannot read the storage directly.
+ */
 export function listStorageMarkerFileQueries(topology: Topology) {
   const target = toDirectlyAccessibleStorage(topology.storage)
   const [host] = topology.registry?.hosts ?? []
@@ -26,7 +29,10 @@ export function findFormerRegistryHosts(topology: Topology, facts: Facts): reado
     .sort()
 }
 
-/** Asks the former hosts whether they still have their registry. A marker outlasts the disk of its host. */
+/**
+ * Returns queries that ask each former registry host whether the registry is still installed. The host's marker file in the
+ * shared storage does not prove that, since the file remains even if the host's disk is wiped.
+ */
 export function listFormerRegistryQueries(topology: Topology, facts: Facts): readonly TypedQuery<boolean>[] {
   return findFormerRegistryHosts(topology, facts)
     .filter(host => Object.hasOwn(topology.hosts, host))
@@ -72,7 +78,10 @@ export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: 
     })
 }
 
-/** Lists the hosts that the storage or a balancer knows as members, and that have neither stayed nor been given up. */
+/**
+ * Lists the hosts that were removed from `registry.hosts`, but still have a marker file in the storage or an entry in a load
+ * balancer. Hosts that were declared lost are left out.
+ */
 function listFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
   const inBalancers = listServersInBalancers(topology, facts, 'registry').filter(
     host => topology.hosts[host] && !topology.registry?.hosts.includes(host),
@@ -98,11 +107,14 @@ function reportFormerRegistryHost(
   }
 }
 
-/** `apply` stops the former members that it knows of. With `--prune`, it looks on every host. */
+/**
+ * Lists the hosts from which to remove the registry. By default, these are the hosts that are known to have run it. With
+ * `runbook apply --prune`, every host outside `registry.hosts` is checked.
+ */
 export function listHostsToRemoveRegistryFrom(topology: Topology, facts: Facts): readonly HostName[] {
   const others = lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
   if (topology.prune) return others
-  // A repair or a restore must not depend on a former member.
+  // `toleratesRisks` is set for commands such as a repair or a restore, which must not depend on a former registry host.
   if (topology.toleratesRisks) return []
   return listFormerMembers(topology, facts).filter(host => others.includes(host))
 }
@@ -119,7 +131,10 @@ export function hasPlaybookRegistryQuery({ name }: Topology, host: HostName): Ty
   return factQuery(belongsFact, host, { name })
 }
 
-/** Lists the hosts that have left the playbook altogether, and that fail the health check of every balancer. */
+/**
+ * For `--prune`: lists the registry hosts that the load balancers still know, but that the playbook no longer mentions at all. A
+ * host is listed only if every load balancer reports it as down.
+ */
 export function listDeadRegistryHostsToPrune(topology: Topology, facts: Facts): readonly HostName[] {
   const balancers = readBalancerServerStates(topology.loadBalancer, facts).filter(state => !!state)
   const isDown = (host: HostName) => balancers.every(({ servers }) => servers['registry']?.[host] === 'down')

@@ -9,9 +9,12 @@ import { registryMemberQuery } from './facts.ts'
 import { hasPlaybookRegistryQuery } from './formerMembers.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
-/** Time limit of the collector's dry run. It ends before the limit of a query, so that nothing goes on running on the host. */
+/**
+ * Timeout for the dry run of the garbage collection. It is shorter than the timeout of the query that starts the dry run, so that
+ * no process is left running on the host.
+ */
 const DRY_RUN_SECONDS = 25
-/** Number of digests that a plan or a run names. */
+/** Maximum number of blob digests to show in the output of a garbage collection or of its plan. */
 const MAX_LISTED_BLOBS = 20
 
 const CONFIG = loadedCopyPath(registryPaths.config)
@@ -24,7 +27,7 @@ ${SUMMARIZE}
 { ${command} 2>&1; printf '\\nexit %s\\n' "$?"; } | summarize '${verb}'`
 
 export const DELETE_UNTAGGED = '--delete-untagged'
-/** The arguments of the collector. The script's $2 is `DELETE_UNTAGGED`, or is left out. */
+/** The arguments of `registry garbage-collect`. The calling script gets `--delete-untagged` as its optional second argument. */
 const COLLECTOR_ARGS = `\${2:+"$2"} ${CONFIG}`
 
 /** Script that runs the registry's garbage collection as the user id $1. */
@@ -42,8 +45,8 @@ const dryRunScript = buildScript(
 )
 
 /**
- * A query creates no container and starts no engine, so the dry run uses the registry's running container. The first
- * process in there is the registry's program, whatever the image calls it.
+ * A read-only query must not create a container or start Docker, so the dry run executes inside the running registry container.
+ * It calls `/proc/1/exe`, which is the registry binary regardless of its path in the image.
  */
 const dryRunInContainerScript = `[ -e ${CONFIG} ] || exit 1
 ${buildScript(`docker exec ${REGISTRY_UNIT} timeout ${DRY_RUN_SECONDS} /proc/1/exe garbage-collect --dry-run ${COLLECTOR_ARGS}`, 'would delete')}`
@@ -88,8 +91,9 @@ export function listGarbageQueries({ registry }: Topology, untagged: boolean) {
 }
 
 /**
- * Returns the version before 3 that the playbook names or that the collecting member runs. Such a collector must not delete
- * untagged manifests, since it takes the parts of a tagged multi-platform image for them.
+ * Before version 3, the registry's garbage collection mistakes the per-platform manifests of a tagged multi-platform image for
+ * untagged manifests, so it must not delete untagged manifests.
+ * Returns the installed version or the playbook's version, whichever is older than 3. Returns undefined if neither is.
  */
 function findOldCollector({ registry }: Topology, facts: Facts): string | undefined {
   const [host] = registry?.hosts ?? []
@@ -98,7 +102,10 @@ function findOldCollector({ registry }: Topology, facts: Facts): string | undefi
   return [installed, registry.version].find(version => !isVersionAtLeast(version, '3'))
 }
 
-/** Asks what untagged manifests hold, unless the storage is so large that the first dry run gave no answer. */
+/**
+ * Returns the query for a second dry run, which finds out how much more `--untagged` would delete. It is skipped if the first dry
+ * run gave no answer, as happens with a very large storage.
+ */
 export function listUntaggedQueries(topology: Topology, facts: Facts) {
   const isAnswered = listGarbageQueries(topology, false).every(query => lookUpAnswer(query, facts))
   return isAnswered && findOldCollector(topology, facts) === undefined
@@ -106,7 +113,7 @@ export function listUntaggedQueries(topology: Topology, facts: Facts) {
     : []
 }
 
-/** Says how much a collection without `--untagged` leaves behind. */
+/** Reports how many manifests and blobs a garbage collection keeps because `--untagged` was not given. */
 export function reportKeptManifests(topology: Topology, facts: Facts): readonly Finding[] {
   const [garbage] = listGarbageQueries(topology, false).map(query => lookUpAnswer(query, facts))
   const [withUntagged] = listUntaggedQueries(topology, facts).map(query => lookUpAnswer(query, facts))
@@ -116,7 +123,10 @@ export function reportKeptManifests(topology: Topology, facts: Facts): readonly 
   return [createFinding('RB1065', ['registry'], message, help)]
 }
 
-/** Refuses `--untagged` for a collector that would break images, and otherwise warns of what it deletes. */
+/**
+ * Checks the `--untagged` flag. It is an error before registry 3, where it would break multi-platform images. On later versions,
+ * a warning says how many manifests will be deleted.
+ */
 export function checkUntaggedDeletion(topology: Topology, facts: Facts): readonly Finding[] {
   const oldVersion = findOldCollector(topology, facts)
   if (oldVersion !== undefined) {
@@ -131,7 +141,10 @@ export function checkUntaggedDeletion(topology: Topology, facts: Facts): readonl
   return [createFinding('RB1067', ['registry'], message, help)]
 }
 
-/** Lists the members that lack this playbook's registry, and on which no other registry serves. They may have its package. */
+/**
+ * Lists the hosts in `registry.hosts` on which this playbook has not set up the registry, and no other registry is serving. The
+ * registry package may still be installed there.
+ */
 export function listMembersNotSetUp(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
@@ -151,7 +164,7 @@ export function reportGarbage(topology: Topology, facts: Facts, untagged: boolea
   return listGarbageQueries(topology, untagged).map((query): Finding => {
     const place = { path: ['registry'], host: query.host }
     const garbage = lookUpAnswer(query, facts)
-    // The collection would start the registry, and so take a reset back.
+    // The registry may have been removed by `runbook reset`. A garbage collection would start the registry again, so refuse.
     if (isRegistryRemoved(topology, facts)) {
       const message = 'no member has the registry, so nothing can be collected'
       const help = '`runbook status FILE` says what to do'

@@ -45,7 +45,10 @@ export const staleMountFact: Fact<boolean> = {
 export const staleMountQuery = (host: HostName) =>
   factQuery(staleMountFact, host, { path: registryPaths.shared })
 
-/** Asks only the members that fail, as each does after half a minute on a stale mount. */
+/**
+ * Returns queries that check for a stale NFS mount. A stale mount makes a registry stop serving within half a minute, so hosts
+ * that still serve are not checked.
+ */
 export function listStaleMountQueries({ storage, registry }: Topology, facts: Facts): readonly FactRef[] {
   if (storage.kind !== 'nfs' || !registry) return []
   const fails = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves === false

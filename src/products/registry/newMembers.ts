@@ -12,8 +12,9 @@ import { runningQuery } from './running.ts'
 const STORAGE_LACKS_OLD_MARKERS = 'RB1057'
 
 /**
- * If no member that answers is running, none can tell which folder or export has the images. Lists the other members
- * that the balancers remember: their markers identify that storage.
+ * Normally, a running registry host tells runbook which folder or NFS export has the images. If no reachable host runs the
+ * registry, this function lists the other registry hosts that the load balancers still know. The right storage can then be
+ * recognized by the marker files that these hosts wrote to it.
  */
 export function listOldMembersToCompareStorageWith(
   topology: Topology,
@@ -48,7 +49,10 @@ function findOldMemberThatUsedThisStorage(
   )
 }
 
-/** Builds the check that a new member has the storage of the earlier ones. A host without an NFS client cannot tell before the run. */
+/**
+ * Builds the check that a new registry host has mounted the same storage as the earlier hosts. The check happens during the run,
+ * because the host may have no NFS client before that.
+ */
 export function buildSameStorageChecks(
   topology: Topology,
   spec: RegistrySpec,
@@ -84,7 +88,10 @@ export function checkNewMembersUseOldStorage(
   return [{ code: STORAGE_LACKS_OLD_MARKERS, severity: 'error', path: ['storage'], message, help }]
 }
 
-/** True if only the balancers remember earlier members, and see all of them down. */
+/**
+ * True if the earlier registry hosts are known only from the load balancers' configuration, and the load
+ * balancers report all of these hosts as down.
+ */
 export function areOldMembersDown(topology: Topology, facts: Facts): boolean {
   const { registry } = topology
   const earlier = registry ? listOldMembersToCompareStorageWith(topology, registry, facts) : []
@@ -92,13 +99,19 @@ export function areOldMembersDown(topology: Topology, facts: Facts): boolean {
   return entries.length > 0 && entries.every(({ mayGetClients }) => !mayGetClients)
 }
 
-/** Lets a restore plan members for a storage that no earlier member has used. */
+/**
+ * Turns off the check that new registry hosts use the same storage as the earlier hosts. A restore needs this, because it may
+ * fill a storage that has never been used.
+ */
 export function withoutStorageGuard(topology: Topology): Topology {
   const acceptance = { code: STORAGE_LACKS_OLD_MARKERS, reason: 'a backup is restored into it' }
   return { ...topology, accepts: [...(topology.accepts ?? []), acceptance] }
 }
 
-/** True for the refusal of a storage without the markers of members that are down. A restore is the way past it. */
+/**
+ * True for the error that the storage lacks the marker files of earlier registry hosts, provided that those hosts are all down. A
+ * restore ignores this error, since restoring is the way to resolve it.
+ */
 export function isAboutDeadMembers(finding: Finding, topology: Topology, facts: Facts): boolean {
   const isAboutStorage = means(finding, 'dataElsewhere') && finding.path[0] === 'storage'
   return isAboutStorage && finding.host === undefined && areOldMembersDown(topology, facts)

@@ -103,8 +103,11 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
 }
 
 /**
- * Lists the members that would break uploads if a repair left them in service: those that are incompatible with a member
- * that has the playbook's settings, or whose secret differs from that of a member that returns. None moves to another port.
+ * A repair normally leaves healthy registry hosts alone, but uploads break if the hosts have different settings. Lists the hosts
+ * that the repair must therefore restart:
+ * - hosts whose settings are incompatible with a host that already has the playbook's settings;
+ * - hosts with an old upload secret, when a repaired host is about to return with the new secret.
+ * A host is never listed if the restart would change its port.
  */
 export function listMembersToRestartSoUploadsWork(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry: spec } = topology
@@ -140,7 +143,10 @@ export function hasOldScheme(spec: RegistrySpec, { oldEndpoint }: MemberState): 
   return oldEndpoint !== undefined && oldEndpoint.scheme !== getUrlScheme(spec)
 }
 
-/** True if the secret changes on a storage that former members still use. Uploads then fail until the balancers drop those. */
+/**
+ * True if the secret that signs uploads changes while hosts that were removed from the playbook still use the same storage. Those
+ * hosts keep the old secret, so uploads fail until the load balancers drop them.
+ */
 export function leavesOldSecretOnFormerMembers(
   topology: Topology,
   facts: Facts,
@@ -208,7 +214,10 @@ export function planBalancerOpsForMemberRestart(
   return before && after ? planDrainAroundRestart(topology, facts, { host, before, after }) : NO_OPS
 }
 
-/** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
+/**
+ * Lists the hosts that were removed from `registry.hosts`, but are currently the only hosts that serve clients. The load
+ * balancers drop these hosts before the first new host gets traffic.
+ */
 export function listFormerMembersServingAlone(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
   const [pool] = registryPools(topology)

@@ -28,7 +28,8 @@ function checkTls({ copy }: Topology, { certificates }: RegistrySpec): readonly 
   const help =
     "add 'certificates' under 'registry'; `runbook new certificate --playbook FILE` writes a self-signed one. If something in front of it speaks TLS, accept RB1004"
   const finding = createFinding('RB1004', ['registry'], message, help)
-  // A drill's copy is only asked from its own hosts.
+  // `copy.disposable` marks spare hosts that are used for recovery drills. Their registry gets requests only
+  // from those hosts, so a warning is enough.
   return [copy?.disposable ? { ...finding, severity: 'warning' } : finding]
 }
 

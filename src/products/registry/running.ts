@@ -46,7 +46,7 @@ export const runningFact: Fact<RunningSettings> = {
   },
 }
 
-/** Returns each form in which a host may store the registry's secret. */
+/** Returns grep patterns for all the ways in which the registry's HTTP secret may be written in a host's configuration files. */
 function renderGrepPatternsToFindHttpSecret(secret: Value): Value {
   const quoteAsJson = (value: Value): Value => ({ json: value })
   const quotedForYamlThenSystemd = quoteAsJson(quoteAsJson(secret))
@@ -66,7 +66,10 @@ export function runningQuery({ secret }: RegistrySpec, host: HostName): TypedQue
   return factQuery(runningFact, host, { secret: { ...secret } })
 }
 
-/** Asks for the port and the scheme without needing the registry's secret, so `sameSecret` means nothing in its answer. */
+/**
+ * Queries the port and URL scheme of a running registry. The query does not pass the registry's secret, so
+ * ignore `sameSecret` in the result.
+ */
 export function endpointQuery(host: HostName): TypedQuery<RunningSettings> {
   return factQuery(runningFact, host)
 }

@@ -69,7 +69,10 @@ rm -f ${registryPaths.unfinished}`
 export const unmountScript = `if systemctl is-active --quiet ${REGISTRY_UNIT}.service; then systemctl stop ${REGISTRY_UNIT}.service || exit; fi
 ! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount ${registryPaths.shared}`
 
-/** Like `unmountScript`, without a word to the server. A registry that waits for a dead one would not end by itself. */
+/**
+ * Like `unmountScript`, but for an NFS server that is down: it unmounts without contacting the server. It also kills the
+ * registry, which would otherwise wait for that server forever.
+ */
 export const detachScript = `systemctl stop --no-block ${REGISTRY_UNIT}.service; systemctl kill --signal=KILL ${REGISTRY_UNIT}.service 2>/dev/null
 ! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount --internal-only --no-canonicalize --force --lazy ${registryPaths.shared} || exit
 [ ! -e ${registryPaths.unit} ] || systemctl stop ${REGISTRY_UNIT}.service`

@@ -16,7 +16,10 @@ export function getCopySource({ uid }: RegistrySpec): CopySource {
   return { ...source, findOld: `${source.findOld}\n${writeAsUser(uid)}` }
 }
 
-/** Returns the playbook's storage as a member reaches it without the registry. Undefined if it cannot. */
+/**
+ * Returns how a registry host can access the playbook's storage directly, bypassing the registry. Undefined
+ * if that is impossible.
+ */
 export function getNewStorage({ storage }: Topology): DirectStorage | undefined {
   if (storage.kind === 'local') return { kind: 'path', path: registryPaths.data }
   return toDirectlyAccessibleStorage(storage)
@@ -27,9 +30,9 @@ export function comparisonQuery(target: DirectStorage, host: HostName) {
 }
 
 export interface StorageChange {
-  /** One member for each storage that the playbook no longer names. */
+  /** For each old storage from which images must be copied, one registry host that still uses that storage. */
   readonly sources: readonly MemberState[]
-  /** True if a member runs on the new storage already, so that clients may have moved tags there. */
+  /** True if a registry host already runs on the new storage. Clients may then have pushed newer images for existing tags. */
   readonly hasSwitched: boolean
 }
 
@@ -40,7 +43,8 @@ export function readStorageChange(
 ): StorageChange {
   const usesOldStorage = ({ oldStorage }: MemberState): boolean => oldStorage !== undefined
   const running = members.filter(({ host }) => lookUpAnswer(runningQuery(spec, host), facts))
-  // A new member may have mounted another export and never started. The running members know where the images are.
+  // Prefer the hosts with a running registry, since their storage is the one with the images. A new host may have mounted a
+  // different NFS export without ever starting the registry.
   const runningOrElseAll = running.length > 0 ? running : members
   const byLocation = Map.groupBy(
     runningOrElseAll.filter(usesOldStorage),
@@ -50,7 +54,7 @@ export function readStorageChange(
   return { sources: onePerOldStorage, hasSwitched: running.some(member => !usesOldStorage(member)) }
 }
 
-/** Builds the check that the new storage has all that `host` has in the old one. */
+/** Builds the check that every file in the old storage of `host` also exists in the new storage. */
 export function buildNewStorageHasAllImagesCheck(
   target: DirectStorage,
   host: HostName,

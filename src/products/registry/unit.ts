@@ -20,8 +20,9 @@ const HOST_AUTHORITIES =
   '/etc/ssl/certs/ca-certificates.crt /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem'
 
 /**
- * Lets a mirror's container trust the host's authorities. Go reads every file in /etc/ssl/certs, beside the image's own.
- * The copy is hidden, since a visible file in that folder is compared with its original.
+ * Makes the container of a registry mirror trust the host's CA certificates. Go reads every file in /etc/ssl/certs, so it is
+ * enough to mount a copy of the host's bundle there. The copy's name starts with a dot, because runbook compares every visible
+ * file in `registryPaths.running` with an original configuration file.
  */
 function planHostAuthorities({ mirrorOf }: RegistrySpec) {
   if (mirrorOf === undefined) return { unitLine: '', options: [] }

@@ -8,11 +8,14 @@ import { registryPaths } from './paths.ts'
 import { LOCATION_KEYS, parseStorageLocation } from './running.ts'
 
 type UsedStorage = {
-  /** The folder, bucket or container in the member's configuration, as formatted by `parseStorageLocation`. */
+  /** The folder, bucket or container that the host's registry configuration names, as formatted by `parseStorageLocation`. */
   readonly location: string
-  /** Set while a restart is unfinished. If that is the member's first, it has written only its marker to the storage. */
+  /**
+   * Set if a restart of the registry has begun on this host and has not finished. If this is the host's very first start, the
+   * host has written nothing to the storage except its marker file.
+   */
   readonly isUnfinished?: true
-  /** Absent if the storage is no folder, or cannot be read. */
+  /** Whether the storage contains the repository of runbook's test images. Absent if the storage is not a readable folder. */
   readonly hasTestRepository?: boolean
 }
 
