@@ -14,7 +14,9 @@ import { type Snapshot, stripFileEnding } from '../backupSets/snapshot.ts'
 
 const DAMAGE_MESSAGE = 'data in the restic repository is missing or damaged'
 
-/** True if a script has failed because of the repository's content, and not on the way to it. */
+/**
+ * True if a restic script failed because data in the repository is damaged, rather than because the repository was unreachable.
+ */
 export const showsDamage = (messages: string): boolean => messages.includes(DAMAGE_MESSAGE)
 
 const CONSTANTS = {
@@ -46,7 +48,7 @@ export const CHECK_BLOBS = embedScript('products/restic/checkBlobs.sh', CONSTANT
 
 type ScriptName = keyof typeof SCRIPTS
 
-/** Returns the script that runs under this name. */
+/** Returns the text of a restic script, given the name that it gets as `$0`, such as 'runbook-restic-open'. */
 export function findResticScript(name: Value | undefined): string | undefined {
   return Object.entries(SCRIPTS).find(([key]) => name === `runbook-restic-${key}`)?.[1]
 }
@@ -77,7 +79,10 @@ export function buildResticCommand(
   }
 }
 
-/** Returns the tags of a backup set's snapshots. Clusters may share a repository, and even the names of their sets. */
+/**
+ * Returns the restic tags for the snapshots of a backup. The tags include the cluster, because several clusters may share a
+ * repository and may even give their backups the same name.
+ */
 export function formatTags(backupSet: BackupSet): string {
   return `set=${backupSet.set},cluster=${tagCluster(backupSet)}`
 }
@@ -85,7 +90,10 @@ export function formatTags(backupSet: BackupSet): string {
 export const tagCluster = (backupSet: BackupSet): string =>
   digest([backupSet.cluster, identifyCluster(backupSet)]).slice(0, 12)
 
-/** Returns the variables that name a new snapshot. @param file the archive or dump whose place the snapshot takes */
+/**
+ * Returns the environment variables that give a new restic snapshot its name and tags.
+ * @param file the name of the archive or dump that a backup without restic would write
+ */
 export function nameSnapshot(backupSet: BackupSet, file: string) {
   return {
     RB_RESTIC_PART: `${backupSet.cluster}/${stripFileEnding(file)}`,
@@ -93,16 +101,22 @@ export function nameSnapshot(backupSet: BackupSet, file: string) {
   }
 }
 
-/** Renames the variables of a dump command for their way past restic, which may use the same names. backUpOutput.sh undoes that. */
+/**
+ * A database dump command runs as a child of restic, and both may use the same environment variables. So the dump's variables get
+ * a prefix here, which backUpOutput.sh removes again.
+ */
 export function renameDumpVariables(env: Command['env'] = {}): Command['env'] {
   const renamed = Object.entries(env).map(([name, value]) => [`RB_DUMP_VALUE_${name}`, value] as const)
   return { ...Object.fromEntries(renamed), RB_DUMP_NAMES: Object.keys(env).join(' ') }
 }
 
-/** Returns the name by which findSnapshot.sh finds a snapshot, also in a copy of the repository. */
+/**
+ * Returns a reference to a restic snapshot. It includes the tree hash or the size, because a snapshot gets a new id when it is
+ * copied to another repository. findSnapshot.sh resolves the reference.
+ */
 export const referToSnapshot = ({ id, tree, bytes }: Snapshot): string => `${id}:${tree ?? bytes}`
 
-/** @param pointerPath the path in the store of the file that names the snapshot */
+/** @param pointerPath the path, in the backup store, of the file that holds the snapshot's id */
 export function buildFetchSnapshotOp(
   restic: ResticSpec | undefined,
   script: Extract<ScriptName, `fetch-${string}`>,
@@ -117,7 +131,7 @@ export function buildFetchSnapshotOp(
   return { exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 }
 
-/** Returns undefined unless the op runs restic. `snapshot` refers to the one that it downloads. */
+/** Returns undefined if the operation does not run restic. Otherwise, `snapshot` tells which snapshot it downloads, if any. */
 export function findResticUse(op: Op): { readonly snapshot: string | undefined } | undefined {
   const { env = {} } = 'exec' in op ? op.exec : 'capture' in op ? op.capture : {}
   const { RB_RESTIC_FOLDER: folder, RB_RESTIC_SNAPSHOT: snapshot } = env

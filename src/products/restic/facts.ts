@@ -9,10 +9,13 @@ import { REPOSITORY_ON_SAME_DISK } from '../../findings/restore.ts'
 /** The first version with all that the scripts use. `--stdin-from-command` came with 0.17, and `--exclude-xattr` with 0.18. */
 export const MIN_VERSION = '0.18.0'
 
-/** Folder for a restic that is not the distribution's. The scripts look there first. */
+/** Folder for a restic binary that does not come from the Linux distribution's package. The scripts look there first. */
 export const PROGRAM_FOLDER = '/usr/local/lib/runbook'
 
-/** Stands in the place of an engine's version, for the package of an offline bundle that is restic's executable. */
+/**
+ * An offline bundle labels each package with the Docker Engine version that it belongs to. The restic binary
+ * gets this label instead.
+ */
 export const BUNDLED_RESTIC = 'restic'
 
 const FIND_PROGRAM = embedScript('products/restic/findProgram.sh', { PROGRAM_FOLDER, MIN_VERSION })
@@ -34,7 +37,10 @@ export const resticProgramFact: Fact<{ readonly isUsable: boolean; readonly offe
   },
 }
 
-/** Returns the repository's path on the hosts, unless it is on a server, or its location is a secret. */
+/**
+ * Returns the path of a restic repository that is a local folder. Returns undefined if the repository is remote, or if the
+ * playbook gives its location as a secret.
+ */
 export function findRepositoryFolder({ repository }: ResticSpec): string | undefined {
   return typeof repository === 'string' ? /^(?:local:)?(\/.*)$/.exec(repository)?.[1] : undefined
 }

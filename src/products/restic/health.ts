@@ -1,4 +1,5 @@
-// The restic repository's one state of health. Sets share their data there, so damage is not one set's alone.
+// Health is tracked for the restic repository as a whole. restic deduplicates data across backups, so damage
+// cannot be attributed to a single backup.
 import { createScriptProbe } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -7,17 +8,20 @@ import type { ResticSpec } from '../../playbook/restic.ts'
 import { identifyRepository } from '../backupSets/snapshot.ts'
 
 export type RepositoryHealth = {
-  /** Raised with each change. The note with the highest one counts. */
+  /** Increases with each change. If the hosts have different versions of this file, the highest revision wins. */
   readonly revision: number
-  /** The time of the last check that has passed; 0 if none has. */
+  /** The time of the last successful check of the repository, or 0 if no check has succeeded yet. */
   readonly checkedAtMs: number
-  /** The job that has met damage, such as 'a restore'; '' if nothing has. Only a passed check of all data clears it. */
+  /**
+   * The activity that discovered damaged data, such as 'a restore', or '' if no damage is known. The value is reset only when a
+   * check of all data in the repository succeeds.
+   */
   readonly damageFoundBy: string
-  /** The number of prunings in a row that have failed. */
+  /** The number of consecutive failed attempts to prune the repository. */
   readonly failedPrunings: number
-  /** The number of kept sets whose snapshots the last check has missed. */
+  /** The number of backups whose snapshots were missing from the repository at the last check. */
   readonly lostSets: number
-  /** True if the last backup could not save its set's own files there. */
+  /** True if the last backup could not copy its metadata files into the restic repository. */
   readonly lacksSetFiles: boolean
 }
 

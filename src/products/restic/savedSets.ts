@@ -1,16 +1,17 @@
-// Each backup set's own files are a snapshot too, so that the repository alone is a whole backup.
+// The metadata files of each backup are also saved as a restic snapshot, so that a restore needs nothing but
+// the restic repository.
 import { parseStored } from '../../plan/stored.ts'
 import { isSetName } from '../backupSets/backupSet.ts'
 import type { Takeover } from '../backupSets/takeover.ts'
 
-/** A set, as the tags of its snapshot describe it. */
+/** A backup in the restic repository, as described by the tags on the snapshot of its metadata files. */
 export interface SavedSet {
   readonly snapshot: string
   readonly name: string
   /** Differs between clusters of the same name, such as a swarm and its successor. */
   readonly cluster: string
   readonly madeMs: number
-  /** The number of parts that had failed their trial. The set is saved again when that changes. */
+  /** The number of parts of the backup that have failed a test restore. When this number changes, a new snapshot is saved. */
   readonly failedTrials: number
 }
 
@@ -19,7 +20,10 @@ export const formatSavedSetTags = ({
   failedTrials,
 }: Pick<SavedSet, 'madeMs' | 'failedTrials'>): string => `made=${madeMs},failed-trials=${failedTrials}`
 
-/** Each saved set has the cluster's takeovers as tags, so that one listing tells them to every controller. */
+/**
+ * When a restore replaces one cluster with another, runbook notes that as a "takeover". Takeovers are stored as tags on each
+ * backup's snapshot, so that every machine that runs runbook learns of them just by listing the snapshots.
+ */
 export const formatTakeoverTag = (takeover: Takeover): string =>
   `takeover=${Buffer.from(JSON.stringify(takeover)).toString('base64url')}`
 
@@ -31,7 +35,7 @@ export function parseTakeovers(lines: readonly string[]): readonly Takeover[] {
   )
 }
 
-/** Parses the lines of listSets.sh. Returns the last snapshot of each set, oldest set first. */
+/** Parses the snapshot list that listSets.sh prints. Returns the newest snapshot of each backup, with the oldest backup first. */
 export function parseSavedSets(lines: readonly string[]): readonly SavedSet[] {
   const byName = new Map<string, SavedSet>()
   for (const line of lines) {

@@ -5,12 +5,12 @@ import type { Command, Json, Value } from '../../plan/step.ts'
 import { buildCompareScript, buildCopyScript } from './copyScripts.ts'
 import type { DirectStorage } from './target.ts'
 
-/** The storage that a running registry uses, as a script on one of its hosts finds it. */
+/** Describes how a script on a registry host locates the storage that the running registry uses, in order to copy from it. */
 export interface CopySource {
   readonly product: 'registry' | 'dtr'
-  /** Shell code; see OLD_STORAGE in copyScripts.ts. */
+  /** Shell code that locates the old storage. oldStorage.sh describes what the code must do. */
   readonly findOld: string
-  /** A line that `findOld` reads from stdin. */
+  /** Credentials that the `findOld` code reads as a line from standard input. */
   readonly login?: Value
 }
 
@@ -24,7 +24,10 @@ export type Comparison =
     }
   | { readonly unreadable: string }
 
-/** Creates a product's fact that compares its storage with the one in the argument `target`. */
+/**
+ * Defines the query that compares the current storage of DTR or the open-source registry with a new storage, which the query gets
+ * as its `target` argument.
+ */
 export function createComparisonFact(
   name: string,
   argumentNames: string,
@@ -59,7 +62,10 @@ export function describeComparison(answer: Comparison | null | undefined): strin
   return `the new storage has ${files - missing} of the ${files} files of the old one${movedTags}`
 }
 
-/** Builds the command that copies this much from `source` to `target`. Without an extent, it compares the two. */
+/**
+ * Builds the command that copies images from the old storage to `target`. `extent` selects whether to copy just the layers or
+ * everything. Without `extent`, the command compares the two storages instead of copying.
+ */
 export function buildStorageCommand(
   { product, findOld, login }: CopySource,
   target: DirectStorage,
@@ -80,7 +86,7 @@ export function buildStorageCommand(
   return call(unshared, ['nfs', `${target.server}:${target.export}`, target.options || 'defaults', ''])
 }
 
-/** Returns why the scripts cannot copy between two kinds of storage, or undefined if they can. */
+/** Returns the reason why runbook cannot copy images from the old kind of storage to `target`, or undefined if it can. */
 export function explainWhyStorageCannotBeCopied(
   old: 'folder' | 'bucket' | 'other',
   target: DirectStorage | undefined,

@@ -3,7 +3,10 @@ import { embedScript } from '../../embed/script.ts'
 const OLD_STORAGE = embedScript('products/storage/oldStorage.sh')
 const LIST_DIFFERENCES = embedScript('products/storage/listDifferences.sh')
 
-/** Builds the script that compares a registry's storage with a new one, file by file, and prints the counts. Arguments: see NEW_STORAGE. */
+/**
+ * Builds the script that compares a registry's storage with a new storage file by file, and prints the counts.
+ * `buildStorageCommand` supplies its arguments.
+ */
 export const buildCompareScript = (findOld: string): string => String.raw`access=ro wanted=.
 ${OLD_STORAGE}
 ${findOld}

@@ -99,7 +99,7 @@ const exportContentsFact: Fact<{ readonly hasImages: boolean; readonly isEmpty: 
     'What is left in an NFS export: {hasImages}, and {isEmpty} if it has none. Both are false if it cannot be mounted.',
   scope: 'cluster',
   silence: {
-    // Only the query of a former export has a time limit of its own.
+    // Recognizes an NFS server that did not respond. This applies only to the query for a former export, which passes `seconds`.
     isShownBy: ({ hasImages, isEmpty }, args) =>
       !hasImages && !isEmpty && getProperty(args, 'seconds') !== undefined,
   },
@@ -122,7 +122,10 @@ export const storageFacts: readonly Fact[] = [
   exportContentsFact,
 ]
 
-/** Returns the query for what is left in an NFS export of the registry, by default the playbook's. Undefined if the storage is none. */
+/**
+ * Returns the query that checks whether an NFS export still contains images. It looks at `formerNfsUrl`, or by default at the
+ * playbook's storage. Returns undefined if that storage is not NFS.
+ */
 export function imagesLeftInNfsExportQuery(
   topology: Topology,
   formerNfsUrl?: string,
@@ -143,7 +146,10 @@ export function imagesLeftInNfsExportQuery(
   return factQuery(exportContentsFact, mountingHost, args)
 }
 
-/** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */
+/**
+ * Returns the query that checks whether the S3 bucket of the open-source registry contains images. Returns undefined unless the
+ * storage is a bucket that hosts can read directly.
+ */
 export function bucketImagesQuery({ name, registry, storage }: Topology) {
   const [host] = registry?.hosts ?? []
   const target = toDirectlyAccessibleStorage(storage)

@@ -5,7 +5,10 @@ export const pathScript = embedScript('products/storage/pathMarkers.sh')
 
 export const SERVER_IS_SILENT = 'the file server does not answer'
 
-/** A mount whose server is dead does not fail, it hangs. This makes an error of that, so that it counts as an answer. */
+/**
+ * Wraps a command in a timeout, because access to a mount hangs when its file server is down. The wrapper turns the hang into an
+ * ordinary error, so that the query gets a result instead of timing out.
+ */
 const failIfSilent = (storage: string, seconds: number, command: string): string =>
   `if [ "\${silent_storage-}" != "${storage}" ]; then
   timeout -s KILL ${seconds} ${command} "$0" "$@"
@@ -21,7 +24,10 @@ export const nfsScript = failIfSilent('$2:${3%/}', 20, `unshare --mount sh -c ${
 
 export const SILENT_SERVER_GUARD = embedScript('products/storage/silentServer.sh')
 
-/** The engine looks into each volume that it describes, and so hangs with DTR's NFS volume. */
+/**
+ * Shell functions that make `curl` and `docker` fail at once for volume queries, for use while the NFS server is down. Docker
+ * accesses each volume that it lists or inspects, so it would hang on DTR's NFS volume.
+ */
 export const REFUSE_VOLUME_QUERIES = `curl() { case $* in *docker.sock*/volumes*) return 28 ;; esac; command curl "$@"; }
 docker() { case $* in 'volume ls'* | volume*-nfs-*) echo '${SERVER_IS_SILENT}' >&2; return 1 ;; esac; command docker "$@"; }`
 

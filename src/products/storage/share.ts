@@ -1,4 +1,6 @@
-/** A storage folder that each member's host has to mount, and what happens there if one has not. */
+/**
+ * Handles a shared storage folder that every registry host has to mount, including the case that the mount is missing on a host.
+ */
 import { embedScript } from '../../embed/script.ts'
 import { createScriptProbe } from '../../os/scriptCall.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -6,14 +8,16 @@ import { quote } from '../../plan/quote.ts'
 
 const GUARD_UNIT = 'runbook-share-guard.service'
 
-/** The files of the guard that keeps a DTR replica from serving without its share. */
+/** The files of a small systemd service, the share guard, which stops a DTR replica while its shared storage is not mounted. */
 export const guardPaths = {
   script: '/etc/runbook/share-guard.sh',
   unit: `/etc/systemd/system/${GUARD_UNIT}`,
   link: `/etc/systemd/system/docker.service.wants/${GUARD_UNIT}`,
-  /** Three lines: the folder, this host's marker file, and the mount point of the share. */
+  /**
+   * A file with three lines: the storage folder, the path of this host's marker file, and the mount point of the shared storage.
+   */
   settings: '/etc/runbook/share-guard',
-  /** The containers that the guard has to start again. */
+  /** A file that lists the containers which the guard has stopped, and must start again once the storage is mounted. */
   stopped: '/etc/runbook/share-guard.stopped',
 } as const
 
@@ -21,7 +25,10 @@ const WRITTEN_BY = '# Written by runbook. Changes made here are replaced by the 
 
 export const guardScript = `${WRITTEN_BY}\n${embedScript('products/storage/guard.sh', { guardPaths })}\n`
 
-/** The engine does not depend on this unit: its other containers, and its vote in the swarm, need no share. */
+/**
+ * Docker deliberately does not depend on this unit. The host's other containers and its role as a swarm manager should keep
+ * working when the shared storage is missing.
+ */
 export const guardUnit = `${WRITTEN_BY}
 [Unit]
 Description=Keeps the DTR replica from serving without its shared storage
@@ -49,7 +56,10 @@ export const mountShareScript = embedScript('products/storage/mountShare.sh')
 
 export const copyLocalFilesScript = embedScript('products/storage/copyLocalFiles.sh')
 
-/** Copies what the mount hides to the share. Arguments: FOLDER CLUSTER HOST. */
+/**
+ * A registry may have written files to the local disk while the shared storage was not mounted. This script copies those files
+ * from underneath the mount into the shared storage. Arguments: FOLDER CLUSTER HOST.
+ */
 export const rescueScript = `folder=$1 marker=$1/.runbook-$2.$3
 ${embedScript('products/storage/findMount.sh')}
 [ "$point" = / ] || beneath_mount ${quote(copyLocalFilesScript)}`
@@ -61,18 +71,23 @@ ${embedScript('products/storage/listMounts.sh')}
 mounts=$([ -z "$4" ] || list_mounts "$4") timeout -s KILL 10 sh -c ${quote(embedScript('products/storage/readShare.sh', { guardPaths }))} "$0" "$@" || exit ${UNREADABLE}`
 
 export type ShareView = {
-  /** The hosts whose marker files are in the folder. */
+  /** The registry hosts whose marker files this host can see in the storage folder. */
   readonly sees: { readonly [host: string]: true }
   readonly isMountPoint: boolean
-  /** True if the folder should lie on a file system that is not mounted. */
+  /** True if the storage folder belongs on a file system that is currently not mounted. */
   readonly lacksMount: boolean
-  /** True if /etc/fstab or a mount unit declares that file system. */
+  /** True if the missing file system is declared in /etc/fstab or in a systemd mount unit, so that it can be mounted. */
   readonly canMount: boolean
-  /** True if the folder has layers, and lacks this host's marker. */
+  /** True if the folder contains image layers, but not the marker file that this host wrote to the shared storage. */
   readonly hasUnmarkedFiles: boolean
-  /** True if the member's container has another folder than its host. */
+  /**
+   * True if the registry's container sees different files than the host, as when the storage was mounted
+   * after the container started.
+   */
   readonly isContainerUnshared: boolean
-  /** True if the mount hides what a member has written to the host's disk. Absent if that could not be told. */
+  /**
+   * True if the registry has written files to the local disk that are now hidden underneath the mount. Absent if that is unknown.
+   */
   readonly hidesFiles?: boolean
   readonly isGuarded: boolean
 }

@@ -48,8 +48,8 @@ export function toDirectlyAccessibleStorage(storage: StorageSpec): DirectStorage
 }
 
 /**
- * Builds a guard for read-only commands that finds out once whether the storage's file server is silent. A dozen queries would each
- * wait for it, and give up at once if `$silent_storage` is set.
+ * Builds shell code that runs before read-only queries, and tests once whether the storage's file server responds. If it does
+ * not, the code sets `$silent_storage`. The queries then fail at once, instead of a dozen queries each waiting for a timeout.
  */
 export function buildSilentServerGuard({ storage: spec, dtr }: Pick<Topology, 'storage' | 'dtr'>): string {
   const target = toDirectlyAccessibleStorage(spec)
