@@ -83,7 +83,8 @@ export const errorHints: readonly ErrorHint[] = [
     hint: 'another program uses these ports (`ss -lntp` on the host shows which), or a firewall blocks them. On Red Hat and CentOS, a missing or old container-selinux package causes the same error',
   },
   {
-    // Docker's address manager prints these words alone. For a port they follow `bind`, or stand in brackets.
+    // This message is about an IP address in an overlay network. The message for a busy port has the same words, but after `bind`
+    // or in brackets, so the pattern does not match it.
     pattern: /(msg="|FATA\[\d+\] |from daemon: )Address already in use/,
     hint: 'an address in an overlay network is still taken, as happens after the swarm was re-created; no port is in use. Another try usually gets a free one. `docker network inspect dtr-ol` on each DTR host lists the addresses',
   },
@@ -205,7 +206,10 @@ export function findHintForErrorOutput(lines: readonly string[]): string | undef
 const CONNECTION_CUT =
   /socket hang up|\baborted\b|connection reset|ECONNRESET|\bEOF\b|broken pipe|failed to poll wait container|504 Gateway/i
 
-/** Only the step that moves DTR's logins sends the installer through a load balancer. */
+/**
+ * True if a load balancer has cut the installer's connection to UCP. The step `dtr.balanceLogins` is the only step that connects
+ * the installer through a load balancer.
+ */
 function wasInstallerCutOffByBalancer(step: Step, lastLines: readonly string[]): boolean {
   const usesBalancer = step.kind === 'dtr.balanceLogins' && !isUndo(step)
   return usesBalancer && lastLines.some(line => CONNECTION_CUT.test(line))

@@ -16,20 +16,26 @@ export const LOGS_SCRIPT_NAME = 'runbook-logs'
 
 const SCRIPT = embedScript('products/logs.sh')
 
-/** @param since seconds since 1970, or if negative before the host's present time */
+/** @param since the start time in Unix seconds. A negative value is relative to the host's clock: -60 means a minute ago. */
 export function buildLogsCommand(source: LogSource, since: number, mostLines: number) {
   const [unit, filter] = 'unit' in source ? [source.unit, ''] : ['', source.filter]
   const args = [String(since), String(mostLines), unit, filter]
   return { argv: ['sh', '-c', SCRIPT, LOGS_SCRIPT_NAME, ...args], env: {} }
 }
 
-/** The lines beside a gap in a long output are cut, and half of a secret would not be masked. */
+/**
+ * When a command's output is too long, runbook drops its middle. The lines before and after that gap may be cut inside a secret,
+ * and half a secret would not be masked. This pattern matches the gap with both lines, so that they can be removed.
+ */
 const GAP_WITH_CUT_LINES = /.*\n\[runbook: \d+ bytes left out\]\n.*\n?/
 const SOURCE_TIME_AND_TEXT = /^(\S+) (?:(\d{4}-\d\d-\d\dT[\d:.]+)(?:Z|\+00:?00) ?)?(.*)$/s
 
 const shortenSwarmIds = (name: string): string => name.replaceAll(/(\.[a-z\d]{12})[a-z\d]{13}\b/g, '$1')
 
-/** Parses the command's output. A line without a time continues the one before, or else is a problem, such as Docker's error. */
+/**
+ * Parses the output of `buildLogsCommand`. A line without a timestamp continues the previous line of the same source. If it
+ * follows no such line, it goes into `problems`, since it is typically an error message from Docker.
+ */
 export function parseLogs(stdout: string) {
   const intactOutput = stdout.replace(GAP_WITH_CUT_LINES, '')
   const wasTruncated = intactOutput !== stdout

@@ -1,23 +1,30 @@
-/** The one table of what each kind of step changes and removes. Plans store only the kind, so it holds for older plans too. */
+/**
+ * Describes what each kind of step changes or removes. Saved plans store just the kind, so this table also applies to old plans.
+ */
 
 import type { BuiltInKindName, KindName } from '../plan/names.gen.ts'
 
 interface StepEffects {
-  /** The property of a healthy member that the step changes. A repair refuses a stage in which such a step is due. */
+  /**
+   * What the step would change about a healthy host or replica. A repair refuses to continue if it would have to run such a step.
+   */
   readonly changes?: 'engine version' | 'version' | 'storage' | 'port or name' | 'release' | 'place'
-  /** The members to which the step would bring an edit. A repair leaves the step out if they are healthy. */
+  /** The hosts or services to which the step applies changes in the playbook. A repair skips the step if they are healthy. */
   readonly reaches?: 'its host' | 'all managers' | 'its stack' | 'its service'
-  /** The restores that leave it out too: all, or those of a part, such as DTR, in a cluster that has survived. */
+  /**
+   * Says which restores skip the step: 'always' is any restore, and 'partial' is a restore of one component, such as DTR, into a
+   * cluster that still works.
+   */
   readonly waitsInRestore?: 'always' | 'partial'
-  /** The thing whose removal is the step's purpose. A playbook can write 'configuration' again. */
+  /** What the step is meant to remove. 'configuration' is anything that applying a playbook can recreate. */
   readonly removes?: 'node' | 'replica' | 'configuration' | 'data'
-  /** The leftovers that the step deletes on its way, if its host has any. */
+  /** Leftovers that the step deletes as a side effect, if its host has any. */
   readonly clears?: 'dropped replica'
-  /** The role of the lost members that the step drops from their group, without asking their hosts. */
+  /** Set if the step removes lost managers or DTR replicas from the cluster without contacting their hosts. */
   readonly givesUp?: 'manager' | 'dtr'
-  /** The role in which the step's host joins. Its data from an earlier membership may be deleted. */
+  /** Set if the step joins its host to the cluster in this role. The host's data from an earlier membership may be deleted. */
   readonly joins?: 'manager' | 'worker' | 'dtr'
-  /** The data that the step replaces by the older copy of a backup set. */
+  /** The data that the step overwrites with the contents of a backup. */
   readonly restores?: 'cluster' | 'dtr' | 'images' | 'application'
 }
 
@@ -28,7 +35,10 @@ function row<Kind extends BuiltInKindName>(
   return Object.fromEntries(kinds.map(kind => [kind, effects])) as Record<Kind, StepEffects>
 }
 
-/** The steps of a drill are the damage itself, and custom steps declare their effects one by one (`Step.touches`). */
+/**
+ * The kinds of step that must be listed in `EFFECTS`. Drill steps are exempt, because they cause damage on purpose. Custom steps
+ * are exempt, because each declares its own effects in `Step.touches`.
+ */
 type ProductKindName = Exclude<BuiltInKindName, `${'drill' | 'step' | 'steps'}.${string}`>
 
 const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
@@ -70,7 +80,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({ restores: 'images' }, 'restore.snapshot'),
   ...row({ restores: 'application' }, 'volume.restore', 'service.load', 'restore.path'),
 
-  // The remaining steps check, add what is missing, or set a member as the baseline has it.
+  // The remaining steps only check something, add what is missing, or reapply the configuration that was last applied.
   ...row({}, 'acceptance.pull', 'acceptance.push', 'images.load', 'images.pull', 'images.ready'),
   ...row({}, 'backup.testStore'),
   ...row({}, 'backup.data', 'backup.dtr', 'backup.images', 'backup.inventory', 'backup.papers'),
@@ -98,6 +108,9 @@ export const getEffects = ({ kind }: { readonly kind: KindName }): StepEffects =
 export const isRemoval = (step: { readonly kind: KindName }): boolean =>
   getEffects(step).removes !== undefined
 
-/** Lists the ids of the node or the replicas that a step removes. They end its id, as in `dtr.remove@HOST:ID,ID`. */
+/**
+ * Returns the ids of the node or the replicas that a step removes. They are parsed from the step's id, such
+ * as `dtr.remove@HOST:ID,ID`.
+ */
 export const listRemovedIds = ({ id }: { readonly id: string }): readonly string[] =>
   id.slice(id.lastIndexOf(':') + 1).split(',')

@@ -1,4 +1,5 @@
-// firewalld judges a packet by the rules of one zone: that of its source if one is named, else that of its interface.
+// firewalld applies the rules of a single zone to each packet. It uses the zone that lists the packet's source address, and falls
+// back to the zone of the network interface on which the packet arrives.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import { isSameIp } from '../../plan/ip.ts'
@@ -51,7 +52,10 @@ export function zonesQuery(host: HostName) {
   return factQuery(zonesFact, host)
 }
 
-/** Returns the zone that judges a connection from `source` to the host's `address`. An address behind NAT is reached by the default route. */
+/**
+ * Returns the firewalld zone whose rules apply to a connection from `source` to the host's `address`. Behind NAT, no interface of
+ * the host has that address, so the interface of the default route is assumed.
+ */
 export function findZone({ routeZone, addresses, sources }: Zones, address: string, source?: string): string {
   const bySource = sources.find(
     ({ network }) => source !== undefined && isAddressInNetwork(source, network) === true,

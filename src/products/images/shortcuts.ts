@@ -15,7 +15,7 @@ while read -r name || [ -n "$name" ]; do
 done <"$list"
 exec ${SOCKET_CURL} --dump-header - "$@"`
 
-/** Replaces `listScript` with requests to the Engine API. */
+/** Calls the Engine API to check which of an installer's images the host has. Gives the same result as running `listScript`. */
 export function inspectListedImagesViaApi(installerImage: string): Shortcut {
   return {
     curl: ['sh', '-c', INSPECT_LISTED_IMAGES, 'runbook-images-api', installerImage],

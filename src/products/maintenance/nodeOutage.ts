@@ -1,6 +1,7 @@
-// What becomes of a swarm's services while one node goes down.
-// A drain would stop all tasks of the node at once, and start a database elsewhere on an empty volume. So each service gets a temporary
-// constraint instead. A swarm then replaces only the tasks whose node no longer fits, as in a release (swarmkit's `IsTaskDirty`).
+// Moves a swarm's services away from a node that is about to go down.
+// Draining the node would stop all its tasks at once, and would start a database on another node with an empty volume. So each
+// service gets a temporary placement constraint instead. The swarm then does a rolling update of just the tasks whose node
+// violates the constraint (see swarmkit's `IsTaskDirty`).
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { isProgramMissing } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -20,7 +21,9 @@ import { API, reviveScript, sendScript, withRetryOnVersionConflict } from '../st
 import { applyPatch, parseExactly, requestSpec, type StoredService, toLines } from '../stacks/specPatch.ts'
 import { mayHoldData } from '../volumes/folders.ts'
 
-/** Prints one line each: the services, their tasks that are meant to run, and the nodes. Then `$NODE_TASKS`. */
+/**
+ * Prints three lines of JSON: the services, the tasks that should be running, and the nodes. Then prints `$NODE_TASKS` unchanged.
+ */
 const SWARM_SCRIPT = `${API}
 api http://localhost/services 'http://localhost/tasks?${filterParameter({ 'desired-state': ['running', 'ready'] })}' http://localhost/nodes &&
   printf %s "$NODE_TASKS"`
@@ -43,7 +46,7 @@ const ENGINE_SOCKET = /^(\/var)?\/run(\/|\/docker\.sock)?$/
 
 export type Workload = ReturnType<typeof describeWorkload>
 
-/** Reduces a spec to what decides about an outage. Nothing in the result is secret. */
+/** Extracts the settings that determine how a service is affected when a node goes down. The result contains no secrets. */
 export function describeWorkload(spec: ServiceSpec) {
   const { Name, Mode, EndpointSpec = {}, TaskTemplate } = withTemporaryConstraints(spec, [])
   const { Placement = {}, ContainerSpec } = TaskTemplate
@@ -73,15 +76,23 @@ export function canMove({ placement, hasVolume }: Workload, otherNodes: readonly
 export type OutageArgs = {
   /** The node that goes down. */
   readonly node: HostName
-  /** The playbook's stacks. No other service is changed. */
+  /** The names of the stacks in the playbook. Services outside these stacks are never changed. */
   readonly stacks: readonly string[]
-  /** The services that were broken before, and are neither moved nor awaited. */
+  /**
+   * The services that were already broken before the outage. Runbook does not move them, and does not wait for them to recover.
+   */
   readonly broken: readonly string[]
 }
 
-/** The note of a node names the services that lacked tasks just before its last outage, and the routing mesh's ports that were open. */
+/**
+ * Shell code that sets `$note` to the path of a file that runbook writes on a node just before taking the node down. The file
+ * lists the services that were already missing tasks, and the routing mesh ports that were open.
+ */
 const FIND_NOTE = 'home=$HOME/.runbook; [ ! -O /var/lib/runbook ] || home=/var/lib/runbook; note=$home/outage'
-/** Begins a line of that note. The rest is a service's name. */
+/**
+ * In the file that is written before a node's outage, this prefix marks a service that was already broken, as
+ * in `broken:shop_web`.
+ */
 export const BROKEN_MARK = 'broken:'
 const formatMeshLine = (port: number): string => `mesh:${port}`
 export const BROKEN_WARNING = 'lacks tasks already, so it is neither moved nor awaited'
@@ -109,7 +120,10 @@ docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker
 
 const insertOutputAtRunTime = (query: FactRef): Value => ({ fact: query, pick: 'lines' })
 
-/** For some seconds after a reboot, the managers still list the node's old tasks as running. So the node is asked too. */
+/**
+ * For a few seconds after a node has rebooted, the managers still list its old tasks as running. So the command also includes the
+ * list of containers that the node itself reports.
+ */
 function buildListServicesAndTasksCommand(args: Json | undefined) {
   const { node: rebootingNode } = (args ?? {}) as Partial<OutageArgs>
   const listOnManager = scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', [])
@@ -118,14 +132,17 @@ function buildListServicesAndTasksCommand(args: Json | undefined) {
   return { ...listOnManager, env: { NODE_TASKS: containersToVerifyTasks } }
 }
 
-/** An engine listens on these ports once it has learnt of a running task, which can be long after its node is ready. */
+/**
+ * Lists the TCP ports that a service publishes through the routing mesh. A node opens such a port when it learns that the service
+ * has a running task, which can be long after the node is reported as ready.
+ */
 function listMeshPorts(spec: ServiceSpec): readonly number[] {
   return listPublishedPorts(spec)
     .filter(({ port, isOnHost }) => !isOnHost && port.endsWith('/tcp'))
     .map(({ port }) => Number.parseInt(port, 10))
 }
 
-/** Judges every service but the jobs. */
+/** Parses the output of `SWARM_SCRIPT` into the health and placement of each service. Swarm jobs are skipped. */
 function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Partial<OutageArgs> = {}) {
   const answers = parseApiLines(exit, 3)
   if (!answers) return answers
@@ -134,7 +151,8 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
   const nodes = listLiveNodes(answers[2]) ?? []
   const activeNodes = nodes.filter(({ availability }) => availability === 'active')
   const stoppingNode = nodes.find(({ hostname }) => hostname === node)
-  // A node that the playbook's own steps have drained or paused takes no task until a later step opens it.
+  // A custom step in the playbook may have drained or paused the node. The node then accepts no tasks until a later step
+  // activates it again, so tasks that cannot be placed are not counted as missing.
   const isNodeClosed = stoppingNode !== undefined && !activeNodes.includes(stoppingNode)
   const getHost = ({ NodeID }: Task): string => nodes.find(({ id }) => id === NodeID)?.hostname ?? ''
   const isRunning = (task: Task): boolean =>
@@ -207,7 +225,10 @@ const isMoving = ({ temporary, workload }: ServiceStatus): boolean =>
 const isStuck = (service: ServiceStatus): boolean =>
   isMoving(service) && (service.isPaused || service.isUnplaced)
 
-/** A service that waits for the node with its volume keeps its constraints. */
+/**
+ * True if a service's temporary placement constraints can be removed. A service with a volume keeps them while its task is
+ * waiting for the node that has the volume.
+ */
 const canDropConstraints = ({ isInPlaybook, temporary, workload, isUnplaced }: ServiceStatus): boolean =>
   isInPlaybook && temporary.length > 0 && !(workload.hasVolume && isUnplaced)
 
@@ -227,7 +248,8 @@ export const outageFact: Fact<{
     const { node } = args as OutageArgs
     const listNames = (isListed: (service: ServiceStatus) => boolean) =>
       swarm.services.filter(isListed).map(({ workload }) => workload.name)
-    // An abandoned run may have left a constraint against another node, which moves nothing off this one.
+    // An abandoned run may have left a constraint that excludes a different node. That constraint moves no task off this node, so
+    // check that the constraint names this node.
     const isLeaving = (one: ServiceStatus): boolean =>
       isMoving(one) && one.temporary.includes(keepOff(node)) && !isStuck(one)
     const missingNode = swarm.isNodeUp ? [] : [`node ${node}`]
@@ -247,7 +269,10 @@ export const outageFact: Fact<{
   },
 }
 
-/** Returns the constraints that move a service off the node, or hold it on the nodes with its volumes. */
+/**
+ * Returns the temporary placement constraints for a service while a node is down. A service that can move is kept off that node.
+ * A service with volumes is restricted to the nodes that have its data.
+ */
 function chooseConstraintsForNodeOutage(
   { workload, hosts: taskHosts, wasHealthy }: ServiceStatus,
   { activeNodes }: Swarm,
@@ -270,7 +295,7 @@ const formatConstraintsUpdate = ({ live }: ServiceStatus, constraints: readonly 
 const formatConstraintsRemoval = (service: ServiceStatus): string => formatConstraintsUpdate(service, [])
 
 function listUpdatesToMoveOrPinTasks(service: ServiceStatus, swarm: Swarm, node: HostName) {
-  // Any update would set a paused one going.
+  // A service whose rolling update is paused is skipped, because any change to the service would resume that update.
   if (!service.hosts.includes(node) || service.isPaused) return []
   const constraints = chooseConstraintsForNodeOutage(service, swarm, node)
   return constraints.length === 0 ? [] : [formatConstraintsUpdate(service, constraints)]
@@ -291,7 +316,9 @@ function listUpdatesAfterOutage(service: ServiceStatus) {
   return canDropConstraints(service) ? [formatConstraintsRemoval(service)] : []
 }
 
-/** The requests for one service of the playbook's stacks. Plans store the keys. */
+/**
+ * For each phase of a node's outage, the function that returns the updates to send for a service. Saved plans contain these keys.
+ */
 const REQUESTS_BY_CHANGE = {
   vacate: listUpdatesToMoveOrPinTasks,
   unstick: listUpdatesToCancelStuckMove,
@@ -337,7 +364,10 @@ export function updateServicesForNodeOutageOp(change: OutageChange, manager: Hos
   return withRetryOnVersionConflict({ ...op, on: manager })
 }
 
-/** Builds the op that notes on the node which services are broken by now, for example by an earlier step, and which ports are open. */
+/**
+ * Builds the operation that writes a file on the node before it goes down. The file lists the open routing mesh ports, and the
+ * services that are already broken, for example because of an earlier step.
+ */
 export function recordAlreadyBrokenServicesOp(manager: HostName, args: OutageArgs): Op {
   const servicesBrokenBeforeOutage = askManagerAtRunTime('note', manager, args)
   const saveListOnNode = scriptCommand(SAVE_BROKEN_SERVICES_SCRIPT, 'runbook-swarm-note-broken', [])

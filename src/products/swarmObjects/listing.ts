@@ -25,7 +25,10 @@ export interface ListedNetwork extends ApiNetwork {
 
 type SwarmObject = { readonly stack: string; readonly needs?: ServiceNeeds }
 
-/** The records of releases, volumes and logins, and the helpers of a run. */
+/**
+ * These two patterns match runbook's own swarm objects, which are left out of the listing: its bookkeeping of releases, volumes
+ * and registry logins, and the temporary services and networks of a run.
+ */
 const OWN_LABEL = /(^|,)runbook\.(release|volume)=/
 const OWN_NAME = /^runbook-(loader|temporary)|_runbook_v\d+$/
 
@@ -103,7 +106,10 @@ export const swarmObjectsFact: Fact<{ readonly [object: string]: SwarmObject }> 
 
 export const swarmObjectsQuery = (manager: HostName) => factQuery(swarmObjectsFact, manager)
 
-/** Older backup sets name a whole stack, as `stack NAME`. */
+/**
+ * Returns the objects in `wanted` that the swarm lacks. Older backups list whole stacks, as `stack NAME`. Such a stack counts as
+ * present if it has any service.
+ */
 export function listAbsentObjects(
   wanted: readonly string[],
   present: { readonly [object: string]: SwarmObject },

@@ -1,4 +1,5 @@
-// Carries services, networks and configs to another swarm. Their specs may hold passwords, so they lie in a backup's papers.tar.
+// Saves services, networks and configs in a backup, and recreates them in another swarm. Their specs may hold passwords, so they
+// are stored inside the backup's papers.tar archive.
 import { embedScript } from '../../embed/script.ts'
 import { NOT_BACK } from '../../findings/restore.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
@@ -18,7 +19,10 @@ export const SAVED_OBJECTS_FILE = 'swarm-objects.txt'
 const saveScript = embedScript('products/swarmObjects/save.sh', STACK_CONSTANTS)
 const createScript = embedScript('products/swarmObjects/create.sh', { ...STACK_CONSTANTS, NOT_BACK })
 
-/** Arguments: the archive, `KIND NAME`. Lists the swarm's objects, and then prints the saved lines that this one needs. */
+/**
+ * Lists the objects in the swarm, and then prints the saved definitions that are needed to recreate one object.
+ * Arguments: the backup archive, and the object, such as `service web`.
+ */
 const readScript = `${listObjectsScript}
 tar -xOf "$1" ${SAVED_OBJECTS_FILE} | grep -e "^$2 " -e '^all networks '`
 
@@ -41,7 +45,10 @@ function requestNetwork(network: SavedNetwork): string {
   return JSON.stringify({ ...common, ...(ConfigFrom?.Network ? { ConfigFrom } : settings) })
 }
 
-/** Returns the spec with the ids of this swarm, or else why the service cannot run there. */
+/**
+ * Adapts a saved service spec to this swarm, in which secrets, configs and networks have different ids. Returns the spec as JSON,
+ * or a message that says why the service cannot run here.
+ */
 function requestService(
   saved: ServiceSpec,
   oldNetworks: readonly ListedNetwork[],

@@ -55,7 +55,7 @@ export const ucpVendorCommands = [
   },
 ] as const
 
-/** Container name that UCP requires for its installer. The fixed name prevents concurrent runs. */
+/** UCP's installer must run in a container with this name. As a result, two installers cannot run on a host at the same time. */
 const BOOTSTRAPPER = 'ucp'
 
 export function bootstrapperQuery(host: HostName) {

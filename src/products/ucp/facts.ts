@@ -143,7 +143,10 @@ export function normalizeSetting(value: Json = null): Json {
   return Array.isArray(value) && value.length === 0 ? null : value
 }
 
-/** The first line of a longer value stays text. */
+/**
+ * Parses a single-line TOML value. For a multi-line value, this gets just the first line, which is invalid
+ * TOML and is returned as a string.
+ */
 function parseTomlValue(literal: string): Json {
   try {
     return JSON.parse(JSON.stringify(parseToml(`value = ${literal}`)['value'])) as Json

@@ -29,7 +29,7 @@ export const repairCommands = [
   },
 ] as const
 
-/** Patterns of known transient errors, after which the scripts that repair UCP's databases try again. */
+/** Patterns of known transient errors. The scripts that repair UCP's databases retry when they see one of these errors. */
 export const retryableErrors = {
   /** After this error the etcd repair restarts Docker once and tries again. */
   etcd: 'OCI runtime create failed',
@@ -68,7 +68,10 @@ export function buildEtcdHealthCheck(host: HostName, healthy = true): Check {
   return { fact: etcdHealthFact.name, host, is: { healthy } }
 }
 
-/** Marks the rebuild of UCP's databases as unfinished. No known answer of the auth store shows that it lacks its quorum. */
+/**
+ * Name of the marker that exists on a host while the rebuild of UCP's databases is unfinished. The marker is needed because there
+ * is no known way to ask UCP's auth store whether it has lost its quorum.
+ */
 export const DATABASES_MARKER = 'ucp-databases'
 
 export function buildRebuildEtcdCommand(image: string, swarmUnlockKey: Value): Command {

@@ -17,7 +17,10 @@ const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
   '3.8': '3.8.12',
 }
 
-/** Upgrading to UCP (now MKE) 3.9 requires at least 3.8.11, or 3.8.12 with MetalLB, according to its release notes. */
+/**
+ * According to the release notes of UCP (now MKE) 3.9, an upgrade must start from 3.8.11 or later. Clusters that use MetalLB must
+ * start from 3.8.12 or later.
+ */
 const MIN_VERSION_BEFORE = { '3.9': { least: '3.8.11', stop: '3.8.12' } }
 
 export function findUcpUpgradePath(from: string, to: string, newestRunning?: string): UpgradePath {
