@@ -15,7 +15,7 @@ import { recipes } from '../procedures/recover/recipes.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { wrapSessionsWithLockCheck } from '../run/lease.ts'
-import { listLocksInSnapshot, lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
+import { listLocksInSnapshot, lockHosts, releasedOnDispose } from '../workflow/runs/lock.ts'
 import { indexFactDefinitions } from '../workflow/observe/connect.ts'
 import { type Connection } from '../workflow/observe/hostSessions.ts'
 import { recordImageLossBeforeRun } from '../workflow/observe/knownLoss.ts'
@@ -181,15 +181,17 @@ async function runSegmentUnderLock(
   continues: readonly string[] = [],
 ): Promise<DrillOutcome> {
   const { io, validDrill } = job
-  const lock = await lockHosts(scope, plan, sessions, {
+  const locked = await lockHosts(scope, plan, sessions, {
     run: job.id,
     drill: true,
     continues,
     lockTimeoutSeconds: parseDurationFlag(job.lockTimeout ?? '0s', '--lock-timeout'),
     io,
   })
+  const nameResult = (exit: ExitName): string => `drill ${validDrill.drill.name}: ${exit}`
+  await using lock = releasedOnDispose(locked, nameResult('bug'), io)
   const lockLost = new AbortController()
-  const heartbeat = setInterval(() => {
+  using heartbeat = setInterval(() => {
     lock.lease.beat().then(
       host => {
         if (host === undefined) return
@@ -200,7 +202,6 @@ async function runSegmentUnderLock(
     )
   }, HEARTBEAT_MS)
   heartbeat.unref()
-  let exitName: ExitName = 'bug'
   try {
     job.onHeld()
     const signal = AbortSignal.any([job.signal, lockLost.signal])
@@ -209,13 +210,10 @@ async function runSegmentUnderLock(
       runtime,
       wrapSessionsWithLockCheck(sessions, lock.lease),
     )
-    exitName = outcome === 'done' ? 'ok' : 'failed'
+    lock.result = nameResult(outcome === 'done' ? 'ok' : 'failed')
     return outcome
   } catch (error) {
-    if (error instanceof CommandError) exitName = error.exit
+    if (error instanceof CommandError) lock.result = nameResult(error.exit)
     throw error
-  } finally {
-    clearInterval(heartbeat)
-    await unlockHosts(lock, 'released', `drill ${validDrill.drill.name}: ${exitName}`, io)
   }
 }

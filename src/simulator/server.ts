@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type ssh2 from 'ssh2'
 import type { Host, HostName } from '../plan/step.ts'
@@ -60,10 +61,7 @@ export async function serveSimulator(
       })
       server.injectSocket(socket)
     })
-    await new Promise<void>((resolve, reject) => {
-      listener.once('error', reject)
-      listener.listen(0, addressOf(host.name), resolve)
-    })
+    await once(listener.listen(0, addressOf(host.name)), 'listening')
     const port = (listener.address() as AddressInfo).port
     ports[host.name] = port
     listeners.push(listener)

@@ -4,11 +4,10 @@ import { maskKnownSecrets } from '../../run/redact.ts'
 import { describeSignal, renderInterruption } from './changeLog.ts'
 import { exitCodeOfRun } from './exit.ts'
 
-export interface Interrupt {
+export interface Interrupt extends Disposable {
   /** Aborted by the first signal, after which no new step starts. */
   readonly signal: AbortSignal
   stoppedBy(): NodeJS.Signals | undefined
-  release(): void
 }
 
 /** A wrapper such as `timeout` passes on a signal that the whole process group got, so one Ctrl-C arrives twice. */
@@ -37,7 +36,8 @@ export function handleInterrupts(
   return {
     signal: controller.signal,
     stoppedBy: () => received,
-    release: () => void process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', closeStreamsAtExit),
+    [Symbol.dispose]: () =>
+      void process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', closeStreamsAtExit),
   }
 }
 

@@ -299,7 +299,7 @@ async function executeDrill(
     else outcome = await runDrillWithLocks(job, promptIo)
   } finally {
     display.close()
-    interrupt.release()
+    interrupt[Symbol.dispose]()
     journal.close()
     if (events.length === 0) removeUnstartedDrill(drillFolder)
   }

@@ -16,7 +16,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
+import { lockHosts, identifyLocalUserAndProcess, releasedOnDispose } from '../../workflow/runs/lock.ts'
 import { maskPlaybookSecretsAndListUnmasked, openHostSessions } from '../../workflow/observe/hostSessions.ts'
 import { resolveHostPattern } from '../../workflow/observe/limitFlag.ts'
 import { loadPlaybookForItsHosts } from '../../workflow/observe/load.ts'
@@ -242,15 +242,11 @@ async function withHostsLocked(
     steps: [],
   }
   const lockTimeoutSeconds = parseDurationFlag(lockTimeout ?? '0s', '--lock-timeout')
-  const lock = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
-  let outcome = 'failed'
-  try {
-    const results = await action(wrapSessionsWithLockCheck(sessions, lock.lease))
-    outcome = getWorstExitCode(results) === exits.ok ? 'ok' : 'failed'
-    return results
-  } finally {
-    await unlockHosts(lock, 'released', outcome, io)
-  }
+  const locked = await lockHosts(scope, plan, sessions, { run: id, lockTimeoutSeconds, io })
+  await using lock = releasedOnDispose(locked, 'failed', io)
+  const results = await action(wrapSessionsWithLockCheck(sessions, lock.lease))
+  if (getWorstExitCode(results) === exits.ok) lock.result = 'ok'
+  return results
 }
 
 async function writeAuditLogs(

@@ -54,7 +54,7 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
 
   const stop = new AbortController()
   const abort = (): void => stop.abort()
-  const interrupt = args.follow ? handleInterrupts(abort, abort) : undefined
+  using _interrupt = args.follow ? handleInterrupts(abort, abort) : undefined
   process.stdout.once('error', abort)
   const printer = createPrinter(args.json, runtime.redact, io)
   const pause = (ms: number) => waitUnlessStopped(io.clock.sleep(ms, stop.signal), stop.signal)
@@ -79,7 +79,6 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
     return printer.finish(args.what)
   } finally {
     abort()
-    interrupt?.release()
     process.stdout.off('error', abort)
   }
 }

@@ -53,12 +53,12 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   return withStatusReportCollector(args, io, async (collectReport, hosts) => {
     if (args.watch) {
       const doNothing = (): void => undefined
-      const interrupt = handleInterrupts(doNothing, doNothing)
+      using interrupt = handleInterrupts(doNothing, doNothing)
       const outputClosed = new AbortController()
       process.stdout.once('error', () => outputClosed.abort())
       const signal = AbortSignal.any([interrupt.signal, outputClosed.signal])
       const options = { everySeconds, json: format === 'json', screen, signal }
-      return statusExitCode(await watchStatus(collectReport, options, io).finally(() => interrupt.release()))
+      return statusExitCode(await watchStatus(collectReport, options, io))
     }
     const report = await collectReport()
     if (format === 'prometheus') {

@@ -115,7 +115,7 @@ async function runPassWithProgress(
   const stream = io.terminal?.stream
   let lastPrintMs = io.clock.now()
   if (!options.look) noteChange('images were being copied; those that have arrived are kept')
-  const interrupt = handleInterrupts(() => undefined, reportAndExitNow)
+  using interrupt = handleInterrupts(() => undefined, reportAndExitNow)
   const onState = (state: CopyProgress): void => {
     const nowMs = io.clock.now()
     if (nowMs - lastPrintMs < (stream ? REDRAW_MS : PROGRESS_INTERVAL_MS)) return
@@ -137,7 +137,6 @@ async function runPassWithProgress(
       'run the same command again; copied images are kept',
     )
   } finally {
-    interrupt.release()
     stream?.write('\r\u001b[2K')
   }
 }

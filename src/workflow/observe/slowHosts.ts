@@ -37,7 +37,7 @@ export async function reportSlowHostsDuring<T>(
     }
   }
   let lastReported = ''
-  const timer = setInterval(() => {
+  using _timer = setInterval(() => {
     const slowHosts = [...pendingCalls].flatMap(([host, calls]) => (calls > 0 ? [host] : []))
     if (slowHosts.length === 0) return
     // A dead host is often the reason why the others are slow.
@@ -46,12 +46,8 @@ export async function reportSlowHostsDuring<T>(
     if (report !== lastReported) print(report)
     lastReported = report
   }, patienceMs)
-  try {
-    const to = (host: HostName) => sessions.to(host).then(session => watched(host, session))
-    return await work({ ...sessions, to: host => track(host, to(host)) })
-  } finally {
-    clearInterval(timer)
-  }
+  const to = (host: HostName) => sessions.to(host).then(session => watched(host, session))
+  return await work({ ...sessions, to: host => track(host, to(host)) })
 }
 
 function nameHosts(hosts: readonly HostName[]): string {

@@ -208,6 +208,18 @@ export async function unlockHosts(
   return ended
 }
 
+/** Lets `await using` release the hosts. Their audit logs get the `result` that is set by then. */
+export function releasedOnDispose(lock: LockedHosts, result: string, io: Pick<Io, 'err'>) {
+  const held = {
+    lease: lock.lease,
+    result,
+    async [Symbol.asyncDispose](): Promise<void> {
+      await unlockHosts(lock, 'released', held.result, io)
+    },
+  }
+  return held
+}
+
 /** True if the id belongs to a single `runbook exec` command, which has no run folder. */
 export function isIdOfExecCommand(run: string): boolean {
   return run.startsWith('exec-')

@@ -78,12 +78,8 @@ async function replayWithoutUnreachedSteps(storedRun: StoredRun, io: Io): Promis
   const { plan, origin, past } = storedRun
   const run = replayJournal(storedRun)
   if (!run.steps.values().some(({ previousInSequence }) => previousInSequence !== undefined)) return run
-  const { sessions } = await connectToRunHosts(origin, plan, io)
-  try {
-    return await withoutUnreachedSteps(plan, past.events, run, sessions)
-  } finally {
-    await sessions.closeAll()
-  }
+  await using connection = await connectToRunHosts(origin, plan, io)
+  return await withoutUnreachedSteps(plan, past.events, run, connection.sessions)
 }
 
 function explainWhyRollbackStopsAtStep({ id, title, risk }: Step): string {

@@ -132,7 +132,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   } finally {
     display.stopTicking()
     heartbeat.stop()
-    interrupt.release()
+    interrupt[Symbol.dispose]()
     journal.close()
   }
   const displayError = await display.close()

@@ -28,16 +28,12 @@ export async function readVerdictInTime(
 ): Promise<string | undefined> {
   const { promise: givenUp, resolve } = Promise.withResolvers<undefined>()
   const giveUp = () => resolve(undefined)
-  const interrupt = handleInterrupts(giveUp, giveUp)
+  using _interrupt = handleInterrupts(giveUp, giveUp)
   const announce = () => io.terminal && io.err('checking whether clients are served; Ctrl-C skips this\n')
-  const timers = [setTimeout(announce, NOTICE_AFTER_MS), setTimeout(giveUp, GIVE_UP_AFTER_MS)]
-  try {
-    // Ignore errors, so that they do not hide the run's summary. A later `runbook status` shows them.
-    return await Promise.race([readVerdict(load, io, ownRun).catch(() => undefined), givenUp])
-  } finally {
-    timers.forEach(clearTimeout)
-    interrupt.release()
-  }
+  using _notice = setTimeout(announce, NOTICE_AFTER_MS)
+  using _limit = setTimeout(giveUp, GIVE_UP_AFTER_MS)
+  // Ignore errors, so that they do not hide the run's summary. A later `runbook status` shows them.
+  return await Promise.race([readVerdict(load, io, ownRun).catch(() => undefined), givenUp])
 }
 
 async function readVerdict(

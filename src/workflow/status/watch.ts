@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -70,15 +71,7 @@ function renderStatusWatchFrame(report: StatusReport, options: WatchOptions, row
 
 async function raceWithAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   promise.catch(() => undefined)
-  let finish = (): void => undefined
-  const aborted = new Promise<undefined>(resolve => {
-    finish = () => resolve(undefined)
-    if (signal.aborted) finish()
-    signal.addEventListener('abort', finish)
-  })
-  try {
-    return await Promise.race([promise, aborted])
-  } finally {
-    signal.removeEventListener('abort', finish)
-  }
+  const { promise: aborted, resolve } = Promise.withResolvers<undefined>()
+  using _listener = addAbortListener(signal, () => resolve(undefined))
+  return await Promise.race([promise, aborted])
 }

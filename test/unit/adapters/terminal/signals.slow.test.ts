@@ -24,7 +24,7 @@ const hasPython = spawnSync('python3', ['-c', 'import os; os.waitstatus_to_exitc
 if (!hasPython) reportMissing('Python 3.9 or later')
 
 let interrupt: Interrupt | undefined
-afterEach(() => interrupt?.release())
+afterEach(() => interrupt?.[Symbol.dispose]())
 
 describe('handleInterrupts', () => {
   it('stops gently at the first signal, at once at the second, and not at all at SIGHUP', () => {
@@ -64,7 +64,7 @@ describe('handleInterrupts', () => {
     handleInterrupts(
       () => {},
       () => {},
-    ).release()
+    )[Symbol.dispose]()
     expect(process.listenerCount('SIGINT')).toBe(before)
   })
 
