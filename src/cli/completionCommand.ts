@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { exits } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { completeCommandLine } from './completion.ts'
+import { undefinedOnError } from '../plan/undefinedOnError.ts'
 
 /**
  * Tab completion scripts, by shell. Each script passes the command line to runbook in the environment variable
@@ -72,11 +73,6 @@ export function completion(args: { readonly shell: keyof typeof COMPLETION_SCRIP
 }
 
 function listRunIds(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder)
-      .filter(name => /^\d{8}-\d{6}-/.test(name))
-      .sort()
-  } catch {
-    return []
-  }
+  const names = undefinedOnError(() => readdirSync(folder)) ?? []
+  return names.filter(name => /^\d{8}-\d{6}-/.test(name)).sort()
 }

@@ -1,6 +1,7 @@
 import { isObject } from '../plan/check.ts'
 import type { Exit } from '../plan/exit.ts'
 import type { Json } from '../plan/step.ts'
+import { undefinedOnError } from '../plan/undefinedOnError.ts'
 
 export const CURL_CANNOT_CONNECT = 7
 const COMMAND_NOT_FOUND = 127
@@ -57,11 +58,7 @@ export function stringOrEmpty(value: Json | undefined): string {
 }
 
 export function parseJson(text: string): Json | undefined {
-  try {
-    return JSON.parse(text) as Json
-  } catch {
-    return undefined
-  }
+  return undefinedOnError(() => JSON.parse(text) as Json)
 }
 
 export function isProgramMissing(exit: Exit, program: string): boolean {

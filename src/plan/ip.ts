@@ -19,6 +19,9 @@ export function isIpAddress(text: string): boolean {
   return parseIpv4(text) !== undefined || /^[0-9a-f:.%]*:[0-9a-f:.%]*$/i.test(text)
 }
 
+/** Returns a URL's host name without the brackets around an IPv6 address. */
+export const stripIpv6Brackets = (hostname: string): string => hostname.replace(/^\[|\]$/g, '')
+
 /** Returns an IPv6 address in its short canonical form. Other text is returned unchanged. */
 export function normalizeIp(ip: string): string {
   return isIpv6(ip) ? new URL(`http://[${ip}]`).hostname.slice(1, -1) : ip

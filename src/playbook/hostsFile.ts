@@ -9,6 +9,7 @@ import type { HostsFrom } from './generated/schema.gen.ts'
 import validate from './generated/validate.gen.js'
 import { findKeyNamingRule } from './keyNames.ts'
 import { describeReadFailure, type ReadLocal } from './localFile.ts'
+import { undefinedOnError } from '../plan/undefinedOnError.ts'
 import type { UnlocatedProblem } from './problem.ts'
 import { playbookSchema } from './schemaAt.ts'
 import { firstSentence, MINIMAL_PLAYBOOK } from './shape.ts'
@@ -116,14 +117,8 @@ function findLineOfJsonError(text: string): number | undefined {
   return position >= 0 && position < text.length ? text.slice(0, position).split('\n').length : undefined
 }
 
-function tryParseJson(text: string): Json | undefined {
-  try {
-    return JSON.parse(text) as Json
-  } catch {
-    // The parser's message is dropped, because it quotes the text.
-    return undefined
-  }
-}
+/** The parser's message is dropped, because it quotes the text. */
+const tryParseJson = (text: string) => undefinedOnError(() => JSON.parse(text) as Json)
 
 function createKeyError(file: string, key: string, fault: string, help: string): HostsFileError {
   return new HostsFileError('RB0133', `in '${file}', '${key}' ${fault}`, help)

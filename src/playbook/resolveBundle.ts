@@ -3,6 +3,7 @@ import type { StoreAddress } from '../plan/step.ts'
 import type { ReadLocal } from './localFile.ts'
 import { isObject } from '../plan/check.ts'
 import type { BundledArchive, BundledPackage, BundleSpec, BundledFile } from './bundleSpec.ts'
+import { undefinedOnError } from '../plan/undefinedOnError.ts'
 
 /** File name of the manifest inside an offline bundle folder. */
 export const BUNDLE_LIST = 'bundle.json'
@@ -39,12 +40,7 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
 }
 
 export function parseBundleManifest(text: string): BundleList | undefined {
-  let list: unknown
-  try {
-    list = JSON.parse(text)
-  } catch {
-    return undefined
-  }
+  const list = undefinedOnError((): unknown => JSON.parse(text))
   if (!isObject(list) || list['format'] !== 'runbook.bundle/1') return undefined
   const { archives, packages } = list
   if (!Array.isArray(archives) || !archives.every(isBundledImageArchive)) return undefined

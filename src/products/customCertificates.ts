@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { type Finding, createFinding } from '../findings/finding.ts'
-import { isIpAddress } from '../plan/ip.ts'
+import { isIpAddress, stripIpv6Brackets } from '../plan/ip.ts'
 import type { Topology } from '../playbook/topology.ts'
 
 interface SuppliedCertificate {
@@ -75,11 +75,7 @@ function listSuppliedCertificates(
 }
 
 function hostnameOf(url: string): string {
-  try {
-    return new URL(url).hostname.replace(/^\[|\]$/g, '')
-  } catch {
-    return url
-  }
+  return URL.canParse(url) ? stripIpv6Brackets(new URL(url).hostname) : url
 }
 
 function parseCertificatesOrError(pem: string): readonly X509Certificate[] | string {

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { readSavedPlan, type SavedPlan } from '../plan/saved.ts'
+import { undefinedOnError } from '../plan/undefinedOnError.ts'
 import type { HostLease } from '../run/leaseState.ts'
 import { readApprovalRules, RULES_FILE } from '../workflow/approvals/approvalRules.ts'
 import { approvalsPath, countApprovals, describeUnapprovedPlan } from '../workflow/approvals/approvals.ts'
@@ -269,9 +270,5 @@ async function findHostLockedByPlan(
 }
 
 function parseLockStatus(json: string): readonly HostLease[] {
-  try {
-    return (JSON.parse(json) as { readonly hosts: readonly HostLease[] }).hosts
-  } catch {
-    return []
-  }
+  return undefinedOnError(() => (JSON.parse(json) as { readonly hosts: readonly HostLease[] }).hosts) ?? []
 }

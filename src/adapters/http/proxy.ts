@@ -1,6 +1,7 @@
 import { BlockList, isIP, type LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
@@ -66,7 +67,7 @@ export function findProxy(url: URL, env: NodeJS.ProcessEnv): string | undefined 
 }
 
 function matchesNoProxy({ protocol, hostname, port }: URL, list: string): boolean {
-  const host = hostname.replace(/^\[|\]$/g, '').toLowerCase()
+  const host = stripIpv6Brackets(hostname).toLowerCase()
   const effectivePort = port || (protocol === 'https:' ? '443' : '80')
   return list
     .toLowerCase()

@@ -4,7 +4,7 @@ import type { LookupFunction } from 'node:net'
 import type { Dispatcher } from 'undici'
 import { errorMessage } from '../../hosts/errors.ts'
 import { isHttpUrl, MAX_ANSWER_BYTES, URL_RULE } from '../../plan/httpRequest.ts'
-import { isLinkLocalOrMetadata } from '../../plan/ip.ts'
+import { isLinkLocalOrMetadata, stripIpv6Brackets } from '../../plan/ip.ts'
 import type { OpenRequest, RequestResult, SendRequest } from '../../run/request.ts'
 import { createDispatcherCacheByProxy, findProxy } from './proxy.ts'
 
@@ -14,7 +14,7 @@ const describeRefusal = (name: string): string =>
 export function explainWhyUrlIsRefused(url: string): string | undefined {
   if (!isHttpUrl(url)) return `a URL has ${URL_RULE}`
   const { hostname } = new URL(url)
-  return isLinkLocalOrMetadata(hostname.replaceAll(/^\[|\]$/g, '')) ? describeRefusal(hostname) : undefined
+  return isLinkLocalOrMetadata(stripIpv6Brackets(hostname)) ? describeRefusal(hostname) : undefined
 }
 
 /** Checks the very addresses that the connection uses, so a name cannot change its address after the check. */

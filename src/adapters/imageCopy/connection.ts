@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream'
 import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls'
 import type { buildConnector } from 'undici'
 import { HTTP1_ONLY } from '../http/proxy.ts'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/runtime.ts'
 import { getRetryDelayMsFromHeaders, sendWithRetries } from '../http/retry.ts'
@@ -175,7 +176,7 @@ export function hasStreamBody({ body }: RegistryRequest): boolean {
 }
 
 function buildTlsOptions(registryUrl: URL, ca: string | undefined): buildConnector.BuildOptions {
-  const name = registryUrl.hostname.replace(/^\[|\]$/g, '')
+  const name = stripIpv6Brackets(registryUrl.hostname)
   return {
     timeout: 10_000,
     ...(ca !== undefined && { ca }),
@@ -198,7 +199,7 @@ function createRoundRobinConnector(
       const member = members[(first + tried) % members.length]
       const { hostname, port } =
         member === undefined ? registryUrl : new URL(`${registryUrl.protocol}//${member}`)
-      const at = { hostname: hostname.replace(/^\[|\]$/g, ''), port }
+      const at = { hostname: stripIpv6Brackets(hostname), port }
       connect({ ...options, ...at }, (error, socket) => {
         if (error === null) done(null, socket)
         else if (tried + 1 < members.length) attempt(tried + 1)

@@ -10,6 +10,7 @@ import {
   nameWithInventory,
   rememberInventoryFlag,
 } from '../../adapters/terminal/inventoryFlag.ts'
+import { undefinedOnError } from '../../plan/undefinedOnError.ts'
 import { listInventoriesFor } from '../../workflow/observe/inventories.ts'
 import { type Diagnostic, diagnosticsToJson, hasErrors } from '../../playbook/diagnostic.ts'
 import { readFileKind } from '../../playbook/read.ts'
@@ -136,9 +137,5 @@ function listFiles(name: string, io: Io): readonly string[] {
 }
 
 function isFolder(path: string): boolean {
-  try {
-    return statSync(path).isDirectory()
-  } catch {
-    return false
-  }
+  return undefinedOnError(() => statSync(path).isDirectory()) ?? false
 }

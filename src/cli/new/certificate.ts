@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 import { makeUpCertificate } from '../../workflow/sandbox/certificate.ts'
 import { addToGitignore } from './backupKey.ts'
 

@@ -1,11 +1,10 @@
 import { fileTextFact } from '../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
-import { deriveRouterId } from '../../plan/ip.ts'
+import { deriveRouterId, stripIpv6Brackets } from '../../plan/ip.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { FrontendSpec, ManagedBalancer, Playbook } from '../../playbook/generated/schema.gen.ts'
 import { haproxyPaths } from '../../products/balancer/haproxyConfig.ts'
 import { keepalivedPaths } from '../../products/balancer/keepalivedConfig.ts'
-import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
 import type { AddPlaybookComment } from './remarks.ts'
 
 type BalancerSection = NonNullable<Playbook['loadBalancer']>

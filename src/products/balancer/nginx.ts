@@ -5,7 +5,8 @@ import type { Fact } from '../../plan/fact.ts'
 import { nginxActivate } from './activation.ts'
 import { isDnsName, renderNginxConfig, nginxPaths } from './nginxConfig.ts'
 import { nameFiles } from './nginxNames.ts'
-import { MIGRATED_POOL, stripIpv6Brackets } from './pools.ts'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
+import { MIGRATED_POOL } from './pools.ts'
 import type { BalancerProgram, LoadedConfig } from './program.ts'
 
 /** Script that prints NGINX's status page, then the upstreams and servers listed in nginx.conf. */

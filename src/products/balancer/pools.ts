@@ -1,3 +1,4 @@
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Frontend, LoadBalancerSpec, Topology, AddressSpec } from '../../playbook/topology.ts'
 import { findFlagValue } from '../extraFlags.ts'
@@ -75,10 +76,6 @@ const KUBE_PORT = 6443
 
 function buildServer(topology: Topology, host: HostName, port: number, checkPort: number): Server {
   return { host, address: topology.hosts[host]?.address ?? host, port, checkPort }
-}
-
-export function stripIpv6Brackets(hostname: string): string {
-  return hostname.replace(/^\[|\]$/g, '')
 }
 
 export function formatEndpoint(address: string, port: number): string {

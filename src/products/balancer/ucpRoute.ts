@@ -1,10 +1,10 @@
 import { embedScript } from '../../embed/script.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import { isIpAddress } from '../../plan/ip.ts'
+import { isIpAddress, stripIpv6Brackets } from '../../plan/ip.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { formatEndpoint, stripIpv6Brackets } from './pools.ts'
+import { formatEndpoint } from './pools.ts'
 
 export const routeScript = embedScript('products/balancer/ucpRoute.sh')
 

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { getProperty, parseJson, stringOrEmpty, CURL_CANNOT_CONNECT } from '../../os/text.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
+import { undefinedOnError } from '../../plan/undefinedOnError.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { listServersInBalancers } from '../balancer/facts.ts'
 import {
@@ -148,11 +149,10 @@ export function willJoinWithUntrustedCa(dtrTopology: DtrTopology, facts: Facts, 
 
 /** True for a CA that UCP has not made itself. UCP calls its own "UCP Client Root CA" or "swarm-ca", and MKE likewise. */
 function isCustomCa(pem: string): boolean {
-  try {
-    return !/(UCP|MKE) (Client|Cluster) Root CA|swarm-ca/i.test(new X509Certificate(pem).subject)
-  } catch {
-    return false
-  }
+  const certificate = undefinedOnError(() => new X509Certificate(pem))
+  return (
+    certificate !== undefined && !/(UCP|MKE) (Client|Cluster) Root CA|swarm-ca/i.test(certificate.subject)
+  )
 }
 
 /**

@@ -1,6 +1,6 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { stripIpv6Brackets } from '../balancer/pools.ts'
 import { suggestNfsUrl } from '../storage/rules.ts'
 import { parseNfsUrl } from '../storage/target.ts'
 import { listContainerRuleFindings } from './containerRules.ts'

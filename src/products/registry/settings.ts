@@ -6,6 +6,7 @@ import { isSecretName } from '../../plan/secretNames.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { parseKeyValueLines, objectOrEmpty, stringOrEmpty } from '../../os/text.ts'
 import { registryPaths, REGISTRY_UNIT } from './paths.ts'
+import { undefinedOnError } from '../../plan/undefinedOnError.ts'
 
 export type RegistrySettings = {
   readonly version: string
@@ -105,11 +106,8 @@ const NOT_DRIVERS = ['cache', 'delete', 'maintenance', 'redirect', 'tag']
 function parseConfigYaml(text: string): Json | undefined {
   if (yaml === undefined)
     throw new Error('loadSettingsReader() must be awaited before registry.settings is queried')
-  try {
-    return yaml.parse(text) as Json
-  } catch {
-    return undefined
-  }
+  const { parse } = yaml
+  return undefinedOnError(() => parse(text) as Json)
 }
 
 const objectAt = (config: Json | undefined, path: string) => objectOrEmpty(getNestedField(config, path))

@@ -2,7 +2,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
-import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 import { type ProgramName, programNames, balancerPrograms } from '../../products/balancer/programs.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 import {

@@ -1,7 +1,7 @@
 import { exit } from '../../os/exit.ts'
 import { cacheByText } from '../../plan/cached.ts'
 import type { Exit } from '../../plan/exit.ts'
-import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
+import { stripIpv6Brackets } from '../../plan/ip.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { listServersBehindUcpPort } from '../balancer/simulator.ts'
 import { findHostByAddress } from '../state/addresses.ts'

@@ -18,6 +18,7 @@ import {
   type SavedPlan,
   createSavedPlan,
 } from '../../plan/saved.ts'
+import { undefinedOnError } from '../../plan/undefinedOnError.ts'
 import { buildClusterOverview } from '../../procedures/catalog/clusterOverview.ts'
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -241,10 +242,7 @@ export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
 }
 
 function readFirstCharacter(path: string): string {
-  try {
-    return statSync(path).isFile() ? toUtf8(readFileSync(path)).toString().slice(0, 1) : ''
-  } catch {
-    // The file is missing or unreadable. The write that follows reports any real problem.
-    return ''
-  }
+  // The file may be missing or unreadable. The write that follows reports any real problem.
+  const content = undefinedOnError(() => statSync(path).isFile() && toUtf8(readFileSync(path)).toString())
+  return content ? content.slice(0, 1) : ''
 }

@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Paces, computeActualToEstimateRatiosByKind, type DurationSample } from '../../plan/pace.ts'
+import { undefinedOnError } from '../../plan/undefinedOnError.ts'
 import { measureStepDurations } from '../../run/durations.ts'
 import { loadRun, listRunIds } from './runFolder.ts'
 
@@ -14,7 +15,7 @@ const CHANGED_STEP_MARKER = '"how":"changed"'
 export function readRecentDurations(runsDir: string): Paces {
   const samples: DurationSample[] = []
   let bytes = 0
-  for (const id of listRunIdsOrEmpty(runsDir).slice(-MAX_SAMPLED_RUNS).reverse()) {
+  for (const id of (undefinedOnError(() => listRunIds(runsDir)) ?? []).slice(-MAX_SAMPLED_RUNS).reverse()) {
     if (bytes > ENOUGH_BYTES) break
     try {
       const journal = join(runsDir, id, 'journal.jsonl')
@@ -29,12 +30,4 @@ export function readRecentDurations(runsDir: string): Paces {
     }
   }
   return computeActualToEstimateRatiosByKind(samples)
-}
-
-function listRunIdsOrEmpty(runsDir: string): readonly string[] {
-  try {
-    return listRunIds(runsDir)
-  } catch {
-    return []
-  }
 }

@@ -11,6 +11,7 @@ import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
 import type { Connect } from '../../hosts/session.ts'
 import { resultWithinTimeout } from '../../hosts/timeout.ts'
 import type { Host, Step } from '../../plan/step.ts'
+import { undefinedOnError } from '../../plan/undefinedOnError.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { simulators as productSimulators } from '../../procedures/catalog/simulators.ts'
 import { loadStepTools } from '../../steps/language/interpreters.ts'
@@ -68,13 +69,8 @@ export async function serveSandbox(
   const activity = { count: 0, saved: 0, lastMs: performance.now() }
   const commands = new Map<Call<CommandCalls>, { answer?: ReturnType<CommandCalls['tick']> }>()
   let isAsking = false
-  const findSocket = (): number | undefined => {
-    try {
-      return withShortControlSocketPath(folder, path => statSync(path).ino)
-    } catch {
-      return undefined
-    }
-  }
+  const findSocket = () =>
+    undefinedOnError(() => withShortControlSocketPath(folder, path => statSync(path).ino))
   const save = (): void => {
     if (findSocket() !== ownSocket) return
     activity.saved = activity.count

@@ -2,6 +2,7 @@ import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { findManagersAwaitingNewCa, isUcpOnHost } from '../../../diagnosis/ucpNodes.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
+import { stripIpv6Brackets } from '../../../plan/ip.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { swarmMembersFact } from '../../../products/docker/swarmFacts.ts'
@@ -70,7 +71,7 @@ export function willRemoveUcpManagerUsedForDtrLogins(
   const { topology, ucp } = dtrTopology
   const loginAddress = lookUpAnswer(queryUcpManagerUsedForDtrLogins(dtrTopology, viaReplica), facts)?.at
   if (loginAddress === undefined) return false
-  const address = new URL(`https://${loginAddress}`).hostname.replace(/^\[|\]$/g, '')
+  const address = stripIpv6Brackets(new URL(`https://${loginAddress}`).hostname)
   const nodes = lookUpAnswer(factQuery(swarmMembersFact, pickPrimaryManager(ucp, facts)), facts) ?? []
   return findNodesToRemove(topology, facts).some(
     ({ id, name }) =>
