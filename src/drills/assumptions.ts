@@ -1,6 +1,7 @@
 // Simulated hosts cannot run the user's own commands. A simulated drill assumes their effects, and records each assumption.
 import { createBareSimulation } from '../os/bareHost.ts'
 import { scriptCommand } from '../os/scriptCall.ts'
+import { joinFirstNames } from '../plan/collections.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
 import type { Step } from '../plan/step.ts'
@@ -9,7 +10,6 @@ import type { Topology } from '../playbook/topology.ts'
 import { simulators } from '../procedures/catalog/simulators.ts'
 import { ASSUMED_REPAIR_SCRIPT_NAME } from '../procedures/faults/scripts.ts'
 import { LATER_FACT } from '../steps/language/data.ts'
-import { joinFirstNames } from '../views/lists.ts'
 import { simulateCustomCommands } from '../workflow/plans/customCommands.ts'
 import type { PhasePlan } from './engine/context.ts'
 

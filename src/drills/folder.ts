@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 import { CommandError } from '../adapters/terminal/exit.ts'
 import { packageVersion } from '../adapters/terminal/package.ts'
 import { rememberInventoryFlag } from '../adapters/terminal/inventoryFlag.ts'
@@ -8,7 +8,7 @@ import type { ClusterOverview } from '../plan/clusterOverview.ts'
 import type { Drill, DrillIdentity, ProcedureRecord } from '../plan/drill.ts'
 import type { Plan } from '../plan/step.ts'
 import { type JournalContents, readJournal } from '../run/journal.ts'
-import { createIdFolder } from '../workflow/runs/runFolder.ts'
+import { createIdFolder, locateRunFolder, type RunFolder } from '../workflow/runs/runFolder.ts'
 
 /** Contents of drill.json, which stores the settings needed to resume or report on a drill. Contains no secrets. */
 export interface DrillRecord {
@@ -32,11 +32,7 @@ export interface DrillRecord {
 }
 
 /** The folder of one drill run, with drill.json, journal.jsonl, the phase plans and the reports. */
-export interface DrillFolder {
-  readonly id: string
-  readonly folder: string
-  readonly journal: string
-}
+export type DrillFolder = RunFolder
 
 export interface SavedDrill {
   readonly at: DrillFolder
@@ -64,7 +60,7 @@ export function createDrillFolder(
     1,
   )
   writeFileSync(join(drillsDir, id, 'drill.json'), `${json}\n`, { mode: 0o600, flag: 'wx', flush: true })
-  return locateDrillFolder(drillsDir, id)
+  return locateRunFolder(drillsDir, id)
 }
 
 /** Returns the ids of the recorded drills, oldest first. @throws CommandError if the folder cannot be read */
@@ -95,7 +91,7 @@ export function readSavedDrill(drillsDir: string, id: string | undefined): Saved
       `there is no drill '${drillId}' in ${drillsDir}`,
       ids.length === 0 ? undefined : `drills, the newest first: ${ids.slice(-5).reverse().join(', ')}`,
     )
-  const location = locateDrillFolder(drillsDir, drillId)
+  const location = locateRunFolder(drillsDir, drillId)
   try {
     const record = JSON.parse(readFileSync(join(location.folder, 'drill.json'), 'utf8')) as DrillRecord
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- the value was read from a file and is not validated
@@ -138,9 +134,4 @@ export function savePhasePlan({ folder }: DrillFolder, phase: string, plan: Plan
 
 export function removeUnstartedDrill({ folder, journal }: DrillFolder): void {
   if (!existsSync(journal) || statSync(journal).size === 0) rmSync(folder, { recursive: true, force: true })
-}
-
-function locateDrillFolder(drillsDir: string, id: string): DrillFolder {
-  const folder = resolve(drillsDir, id)
-  return { id, folder, journal: join(folder, 'journal.jsonl') }
 }

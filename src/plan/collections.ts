@@ -15,3 +15,9 @@ export function visitNestedObjects(value: unknown, visit: (object: object) => vo
 export function getOwn<Value>(object: { readonly [key: string]: Value }, name: string): Value | undefined {
   return Object.hasOwn(object, name) ? object[name] : undefined
 }
+
+/** Joins the first names, and counts the others: 'a, b and 3 more'. */
+export function joinFirstNames(names: readonly string[], limit: number): string {
+  if (names.length <= limit) return names.join(', ')
+  return `${names.slice(0, limit).join(', ')} and ${names.length - limit} more`
+}

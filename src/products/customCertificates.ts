@@ -1,5 +1,6 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { type Finding, createFinding } from '../findings/finding.ts'
+import { joinFirstNames } from '../plan/collections.ts'
 import { isIpAddress, stripIpv6Brackets } from '../plan/ip.ts'
 import type { Topology } from '../playbook/topology.ts'
 
@@ -205,9 +206,7 @@ function isIssuedFor(certificate: X509Certificate, name: string): boolean {
 const MOST_SHOWN_NAMES = 8
 
 function abridgeNames(subjectAltName: string): string {
-  const names = subjectAltName.split(', ')
-  const more = names.splice(MOST_SHOWN_NAMES).length
-  return more === 0 ? subjectAltName : `${names.join(', ')} and ${more} more`
+  return joinFirstNames(subjectAltName.split(', '), MOST_SHOWN_NAMES)
 }
 
 function checkHostNames({ path, names }: SuppliedCertificate, leaf: X509Certificate): readonly Finding[] {

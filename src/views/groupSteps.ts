@@ -1,8 +1,9 @@
+import { joinFirstNames } from '../plan/collections.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import { listExclusiveResources } from '../plan/order.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import { formatHostRanges } from './hostRanges.ts'
-import { groupBy, joinFirstNames } from './lists.ts'
+import { groupBy } from './lists.ts'
 import { getStepPosition } from './stepLookup.ts'
 
 /** Steps that do the same thing on different hosts, and share one line of a plan or log. */

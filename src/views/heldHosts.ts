@@ -1,10 +1,10 @@
 /** Explains a failure that the order across hosts may have caused: a step has waited for a host that was waiting for it. */
+import { joinFirstNames } from '../plan/collections.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import { stepIdWithoutHost } from '../plan/stepId.ts'
 import type { Plan, Step } from '../plan/step.ts'
 import type { Failure } from '../run/event.ts'
 import type { Run } from '../run/fold.ts'
-import { joinFirstNames } from './lists.ts'
 
 const MAX_HOSTS_NAMED = 5
 

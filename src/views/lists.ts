@@ -22,12 +22,6 @@ export function compareSeverity(
   return SEVERITY_RANK[a.severity] - SEVERITY_RANK[b.severity]
 }
 
-/** Joins the first names, and counts the others: 'a, b and 3 more'. */
-export function joinFirstNames(names: readonly string[], limit: number): string {
-  if (names.length <= limit) return names.join(', ')
-  return `${names.slice(0, limit).join(', ')} and ${names.length - limit} more`
-}
-
 const MAX_LINES = 20
 
 export function limitLines(lines: readonly string[]): readonly string[] {

@@ -1,3 +1,4 @@
+import { joinFirstNames } from '../plan/collections.ts'
 import { arePlansEqual, comparePlans } from '../plan/difference.ts'
 import { quote } from '../plan/quote.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
@@ -25,7 +26,7 @@ import { formatQuorumTableCell } from './quorumText.ts'
 import { type Detail, listCommandsAndDiffs, listChangeDetails, ShellPrograms } from './stepDetails.ts'
 import { describeWhenKnown, formatRuntimeValueName, listRuntimeValues } from './unknowns.ts'
 import { mergeStepDetails } from './variants.ts'
-import { compareSeverity, joinFirstNames } from './lists.ts'
+import { compareSeverity } from './lists.ts'
 
 export interface MarkdownOptions {
   /** How much to show: 'titles' is only the table of changes, 'changes' adds file diffs, and 'commands' adds every command. */

@@ -1,6 +1,7 @@
 /** The screen of `runbook status`: the verdict, its causes, what clients get, and the one thing to do. */
 import type { DataReport, Members, ServiceReport, Verdict } from '../compile/endpoint.ts'
 import type { Edit } from '../compile/repair.ts'
+import { joinFirstNames } from '../plan/collections.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import {
@@ -12,7 +13,6 @@ import {
   wrapText,
   formatDuration,
 } from './layout.ts'
-import { joinFirstNames } from './lists.ts'
 import { formatFailureTolerance } from './quorumText.ts'
 import { type Advice, type Cause, chooseAdviceToShow, isExplainCommand, type StatusReport } from './status.ts'
 import { listNotices } from './statusNotices.ts'

@@ -1,6 +1,6 @@
 /** Words the first line of `runbook status`, for people and for monitoring. */
 import type { Members, ServiceReport, Verdict } from '../compile/endpoint.ts'
-import { joinFirstNames } from './lists.ts'
+import { joinFirstNames } from '../plan/collections.ts'
 import type { StatusReport } from './status.ts'
 
 /** The parts in which the first line of a screen differs from that of monitoring output, which must never change. */

@@ -1,4 +1,5 @@
 /** Keeps a copy from showing an image to more people than the source does. */
+import { joinFirstNames } from '../../plan/collections.ts'
 import { getRepositoryNameUsedInFlags, getNamespace, matchesAny } from '../../products/repositoryNames.ts'
 import type { OpenImageRegistry } from '../../run/images.ts'
 import type { CopyPass } from './lastPush.ts'
@@ -75,9 +76,8 @@ async function warnOfMembers(repository: string, { request, target }: CopyPass):
   const members = (await target.repositories.listReaders?.(repository)) ?? []
   const others = members.filter(name => name !== request.into.login?.username)
   if (others.length === 0) return
-  const more = others.length > MAX_LISTED_MEMBERS ? ` and ${others.length - MAX_LISTED_MEMBERS} more` : ''
   target.warnings.add(
-    `project ${getNamespace(repository)} exists in ${target.host}, and its members can pull the private images that are copied there: ${others.slice(0, MAX_LISTED_MEMBERS).join(', ')}${more}`,
+    `project ${getNamespace(repository)} exists in ${target.host}, and its members can pull the private images that are copied there: ${joinFirstNames(others, MAX_LISTED_MEMBERS)}`,
   )
 }
 

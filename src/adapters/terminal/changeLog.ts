@@ -1,7 +1,7 @@
 // What the running command has changed so far, for the message that it prints when it is interrupted.
 import type { Connect, Session } from '../../hosts/session.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import type { Host, HostName } from '../../plan/step.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import { CommandError } from './exit.ts'
 
 interface Advice {

@@ -1,20 +1,19 @@
-import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import { execOp } from '../../os/steps.ts'
 import type { HostName, Plan, Step, StepId } from '../../plan/step.ts'
 import { getWorkOfId } from '../../plan/stepId.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { giveUpScript } from './scripts.ts'
 
-const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
 /** A step can run several commands; the one that does the rebuilding has `argOfRebuildCommand` among its arguments. */
-type ClusterRebuild = { argOfRebuildCommand: string; listOldMembers: typeof listManagers }
+type ClusterRebuild = { argOfRebuildCommand: string; listOldMembers: typeof listClusterManagers }
 
 /** The kinds of steps that rebuild a cluster from one surviving member. */
 const clusterRebuildsByStepKind: Record<string, ClusterRebuild> = {
-  'docker.refound': { argOfRebuildCommand: 'runbook-docker-refound', listOldMembers: listManagers },
-  'restore.swarm': { argOfRebuildCommand: 'runbook-restore-swarm', listOldMembers: listManagers },
+  'docker.refound': { argOfRebuildCommand: 'runbook-docker-refound', listOldMembers: listClusterManagers },
+  'restore.swarm': { argOfRebuildCommand: 'runbook-restore-swarm', listOldMembers: listClusterManagers },
   'dtr.repair': { argOfRebuildCommand: 'emergency-repair', listOldMembers: listDtrHosts },
   'restore.dtr': { argOfRebuildCommand: 'runbook-dtr-restore', listOldMembers: listDtrHosts },
 }

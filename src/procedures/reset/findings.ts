@@ -1,6 +1,7 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { listNodeHosts } from '../../diagnosis/volumes.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -63,9 +64,7 @@ function warnOfRunningServices(
   services: readonly string[],
   playbookSection: ReturnType<typeof getClusterSectionName>,
 ): Finding {
-  const more =
-    services.length > MAX_LISTED_SERVICES ? ` and ${services.length - MAX_LISTED_SERVICES} more` : ''
-  const message = `the reset will delete these services${playbookSection === 'ucp' ? ', which are not part of UCP' : ''}: ${services.slice(0, MAX_LISTED_SERVICES).join(', ')}${more}`
+  const message = `the reset will delete these services${playbookSection === 'ucp' ? ', which are not part of UCP' : ''}: ${joinFirstNames(services, MAX_LISTED_SERVICES)}`
   const help =
     'ask the owners of these services before you reset the cluster; their secrets, configs and networks are deleted too'
   return createFinding('RB0839', [playbookSection], message, help)

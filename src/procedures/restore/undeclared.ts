@@ -7,6 +7,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NOT_BACK } from '../../findings/restore.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -87,11 +88,6 @@ export function listSavedDefinitions(backupSet: BackupSet): readonly string[] {
 
 const MAX_NAMES = 3
 
-function abbreviateObjects(objects: readonly string[]): string {
-  const more = objects.length > MAX_NAMES ? ` and ${objects.length - MAX_NAMES} more` : ''
-  return `${objects.slice(0, MAX_NAMES).join(', ')}${more}`
-}
-
 /**
  * Names the objects that these steps create in a new swarm, if any.
  * Omits services that need a manually created secret, since they may not come back.
@@ -104,7 +100,7 @@ export function nameCreatedObjects(steps: readonly Step[], { swarm }: BackupSet)
   }
   const checks = steps.filter(({ kind }) => kind === 'restore.objects').flatMap(step => step.onlyFor ?? [])
   const objects = checks.flatMap(check => Object.keys(check.is ?? {})).filter(one => !needsLostSecret(one))
-  return objects.length > 0 ? abbreviateObjects(objects) : undefined
+  return objects.length > 0 ? joinFirstNames(objects, MAX_NAMES) : undefined
 }
 
 /**
@@ -126,7 +122,7 @@ function buildCreateStep(
       ...stepDefaults,
       id: `restore.objects@${host}:${name}`,
       kind: 'restore.objects',
-      title: `Create ${abbreviateObjects(objects)} from the backup`,
+      title: `Create ${joinFirstNames(objects, MAX_NAMES)} from the backup`,
       ...(objects.length > MAX_NAMES && { notes: [objects.join(', ')] }),
       section: 'Restore',
       host,

@@ -1,9 +1,9 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { escapeForDisplay } from '../../plan/visible.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import { listPlaybookFiles } from '../observe/playbookFiles.ts'
 import { requireGitOutput } from './git.ts'
 

@@ -4,6 +4,7 @@ import { type CheckedRequest, discardBody, listEntries } from '../../adapters/im
 import { readList, readText } from '../../adapters/imageCopy/vendorApi.ts'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import { formatWebhookHost } from '../../procedures/migrate/dtrOnlyFeatures.ts'
 import {
@@ -18,7 +19,6 @@ import {
   type Mirror,
   type ProjectSettings,
 } from '../../procedures/migrate/harborSettings.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 
 /** A difference between the settings file and Harbor. If it has no `apply` function, a person must resolve it. */
 export interface HarborChange {

@@ -3,13 +3,13 @@ import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import {
   getInventory,
   rememberInventory,
   rememberOtherEnvironment,
 } from '../../adapters/terminal/inventoryFlag.ts'
 import type { Finding } from '../../findings/finding.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import { checkOtherInventories } from '../../playbook/otherInventories.ts'
 import { createLocalFileReader, readFileKind, readText } from '../../playbook/read.ts'
 import { listYamlFiles, SEARCH_DEPTH } from './environments.ts'

@@ -17,6 +17,7 @@ import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
 import type { Edit } from '../../compile/repair.ts'
 import { type Finding, means, tolerateRisk } from '../../findings/finding.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import type { Digest, HostName, Value } from '../../plan/step.ts'
 import {
   type ClusterSections,
@@ -35,7 +36,6 @@ import {
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkPlaybookRules } from '../../procedures/catalog/rules.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import type { PlacedFinding } from '../../views/planReport.ts'
 import { checkCustomCertificates } from './certificates.ts'
 import { nameFlagsThatSelectHosts, parseWithoutFlag } from './excludeHosts.ts'

@@ -1,8 +1,8 @@
 import { canonicalJson } from '../../plan/canonical.ts'
 import { isObject } from '../../plan/check.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import { SOPS_REFERENCE } from '../../plan/sopsFile.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 
 const MEMBER_NOUNS = {

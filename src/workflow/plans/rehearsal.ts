@@ -27,14 +27,13 @@ import { rehearse } from '../../simulator/rehearse.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { UndisturbedRunError } from '../../simulator/trials.ts'
 import { describeFailure, getFailureOutputTail } from '../../views/failure.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { excludeHosts } from '../observe/excludeHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { type Observation, observeHosts } from '../observe/observation.ts'
 import { simulateCustomCommands } from './customCommands.ts'
 import { findExpectedEvidence } from '../../plan/questions.ts'
-import { mapValues } from '../../plan/collections.ts'
+import { joinFirstNames, mapValues } from '../../plan/collections.ts'
 
 /** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
 const SIMULATED_DATE_MS = Date.UTC(2026, 0, 1)

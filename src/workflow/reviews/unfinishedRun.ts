@@ -16,7 +16,7 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import { buildSavedPlan } from '../plans/planFile.ts'
 import { compileWithFacts } from '../runs/editedSteps.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
-import { formatLease, hasHolderExited } from '../runs/lock.ts'
+import { formatLease, isHeldByLiveRun } from '../runs/lock.ts'
 import { replayJournal } from '../runs/openCommands.ts'
 import { loadRun, type RunOrigin, type StoredRun, storeFetchedRun } from '../runs/runFolder.ts'
 
@@ -35,9 +35,6 @@ export interface RunsOnHosts {
   readonly unfinished: RunCopy | undefined
 }
 
-const isRunning = ({ state, holder }: HostLease): boolean =>
-  state === 'held' && holder !== undefined && !hasHolderExited(holder)
-
 /** @param waitSeconds how long to wait for a run in progress, since a plan made during that run would be outdated at once */
 export async function readRunsOnHosts(
   playbook: ValidPlaybook,
@@ -50,7 +47,7 @@ export async function readRunsOnHosts(
   const endMs = io.clock.now() + waitSeconds * 1000
   for (let round = 0; ; round++) {
     const { leases } = await readLeases(lockableHosts(topology), sessions)
-    const running = leases.find(isRunning)
+    const running = leases.find(isHeldByLiveRun)
     if (!running) {
       const lock = leases.find(({ state }) => state !== 'free')
       const hasHadRuns = leases.some(({ holder }) => holder !== undefined)

@@ -1,12 +1,12 @@
 /** Decides what `resume --edited` takes over from a failed run. */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { joinFirstNames } from '../../plan/collections.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { serializeWork } from '../../plan/pendingWork.ts'
 import type { Continuation, Plan, Step } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { joinFirstNames } from '../../views/lists.ts'
 import { compileEditedPlaybook } from './editedSteps.ts'
 import {
   isCleanupCutOff,

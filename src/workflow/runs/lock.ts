@@ -59,6 +59,11 @@ export function hasHolderExited({ process: processId }: Holder): boolean {
   return hasProcessExited(processId)
 }
 
+/** True if a run holds the host, and its process is not known to have exited. */
+export function isHeldByLiveRun({ state, holder }: HostLease): boolean {
+  return state === 'held' && holder !== undefined && !hasHolderExited(holder)
+}
+
 export interface LockedHosts {
   readonly lease: Lease
   readonly holder: Holder
@@ -302,7 +307,7 @@ export async function releaseLocks(
 ): Promise<{ readonly freed: number; readonly unreachable: readonly Unreachable[] }> {
   const { leases, unreachable } = await readLeases(hosts, sessions)
   const runLeases = leases.filter(lease => lease.holder?.run === run && lease.state !== 'free')
-  const alive = runLeases.find(({ state, holder }) => state === 'held' && holder && !hasHolderExited(holder))
+  const alive = runLeases.find(isHeldByLiveRun)
   if (alive) {
     const help = 'stop that run first, or wait until its lock expires'
     throw new CommandError(

@@ -18,14 +18,13 @@ import { isGoalMet, isObject } from '../../plan/check.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import { drillFaultsFact } from '../../procedures/faults/facts.ts'
-import type { HostLease } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { type DiagnosedCluster, judgeStoppedRun } from '../planning/judgeStoppedRun.ts'
-import { hasHolderExited, isIdOfExecCommand, listLeasesInSnapshot } from '../runs/lock.ts'
+import { isHeldByLiveRun, isIdOfExecCommand, listLeasesInSnapshot } from '../runs/lock.ts'
 import { listPossiblyStartedCommands, listUnfinishedSteps, replayJournal } from '../runs/openCommands.ts'
 import { hasPlaybookChanged, isRestoreOfSelectedData, isRunOfCopy } from '../runs/outdated.ts'
 import type { RunConnection } from '../runs/reconnect.ts'
@@ -57,11 +56,9 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
     ({ state, holder }) =>
       (state === 'held' || state === 'interrupted') && !isIdOfExecCommand(holder?.run ?? ''),
   )
-  const isAlive = ({ state, holder }: HostLease): boolean =>
-    state === 'held' && holder !== undefined && !hasHolderExited(holder)
   // The newest run comes first, because an older one cannot lock its hosts before that one has ended.
   const [newest] = leases.toSorted((a, b) => (b.holder?.run ?? '').localeCompare(a.holder?.run ?? '', 'en'))
-  const lease = leases.find(isAlive) ?? newest
+  const lease = leases.find(isHeldByLiveRun) ?? newest
   if (!lease?.holder) return undefined
   const { holder } = lease
   const id = sanitizeOutput(holder.run)
@@ -69,7 +66,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
   const fromHost = existsSync(join(runsDir, id)) ? undefined : lease.host
   const address = { id, file: context.playbook.file, fromHost }
   const judge = async (): Promise<Judged> => {
-    if (isAlive(lease)) return { state: judgeRun({ running: 'it is in progress' }) }
+    if (isHeldByLiveRun(lease)) return { state: judgeRun({ running: 'it is in progress' }) }
     if (holder.drill)
       return { state: judgeRun(await readStateOfUnfinishedDrill(join(runsDir, '../drills', id), context)) }
     return fromHost === undefined

@@ -11,6 +11,7 @@ import { contradictsExpectedJson } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { StorageSpec, ReplicaSpec, Topology } from '../../../playbook/topology.ts'
+import { isObjectStore } from '../../../products/copy/addresses.ts'
 import { buildMountOptionsCheck, mountQuery } from '../../../products/dtr/mount.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
 import { normalizeHostName, type DtrSettings, type SettingsAnswer } from '../../../products/dtr/settings.ts'
@@ -200,10 +201,6 @@ export function needsStorageMigration(
   const canSetStorageDirectly =
     settings.empty && isObjectStore(target) && !['nfs', 'path'].includes(current.kind)
   return !canSetStorageDirectly
-}
-
-function isObjectStore({ kind }: StorageSpec): boolean {
-  return !['local', 'path', 'nfs'].includes(kind)
 }
 
 export function minVersionKeepingTags(target: StorageSpec): string {

@@ -1,6 +1,6 @@
 // The steps that bring a stack's services to new specs, whether these come from the playbook or from a kept release.
 import { digest } from '../../../plan/canonical.ts'
-import { getOwn, mapValues } from '../../../plan/collections.ts'
+import { getOwn, joinFirstNames, mapValues } from '../../../plan/collections.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
@@ -224,8 +224,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
 }
 
 function listInTitle(names: readonly string[]): string {
-  const more = names.length > MAX_NAMES_IN_TITLE ? ` and ${names.length - MAX_NAMES_IN_TITLE} more` : ''
-  return names.length === 0 ? '' : `: ${names.slice(0, MAX_NAMES_IN_TITLE).join(', ')}${more}`
+  return names.length === 0 ? '' : `: ${joinFirstNames(names, MAX_NAMES_IN_TITLE)}`
 }
 
 function buildUndoOfRelease({ spec, manager, before }: Rollout, savedSpecsPath: string): Change {
