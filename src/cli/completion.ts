@@ -8,6 +8,7 @@ import {
   splitCommandLine,
 } from './commandTree.ts'
 import { flags, globalFlags } from './flags.ts'
+import { splitShellWords } from '../import/shellWords.ts'
 
 export interface Completion {
   readonly words: readonly { readonly word: string; readonly about: string }[]
@@ -37,8 +38,9 @@ const BUILT_IN_COMMANDS = [
 const NO_COMPLETION: Completion = { words: [] }
 
 export function completeCommandLine(line: string, listIdsIn: ListIds): Completion {
-  const [, ...typed] = splitShellWords(line)
-  const current = typed.pop() ?? ''
+  // The added letter keeps the last word, even if nothing of it has been typed.
+  const [, ...typed] = splitShellWords(`${line}x`)
+  const current = typed.pop()?.slice(0, -1) ?? ''
   if (typed.includes('--')) return NO_COMPLETION
   const { command, operands, given } = splitCommandLine(typed)
   if (command === undefined)
@@ -67,16 +69,6 @@ export function completeCommandLine(line: string, listIdsIn: ListIds): Completio
   const files =
     command.name === 'apply' ? [...PLAYBOOK_PATTERNS, ...PLAN_PATTERNS] : FILE_PATTERNS_BY_ARGUMENT[name]
   return { words: below, ...(files && { files }) }
-}
-
-const SHELL_WORD = /(?:\\.|'[^']*'?|"(?:\\.|[^"\\])*"?|[^\s\\'"])+/gs
-const ESCAPE_OR_QUOTE = /\\(.)|['"]/gs
-const UNESCAPED_TRAILING_SPACE = /(?:^|[^\\])\s$/
-
-/** Splits a command line like a shell would. The last word may be incomplete or empty. */
-function splitShellWords(line: string): readonly string[] {
-  const words = (line.match(SHELL_WORD) ?? []).map(word => word.replaceAll(ESCAPE_OR_QUOTE, '$1'))
-  return UNESCAPED_TRAILING_SPACE.test(line) ? [...words, ''] : words
 }
 
 function completeCommandNames(parent?: Command): Completion['words'] {
