@@ -1,3 +1,4 @@
+import { sha256Hex } from './canonical.ts'
 import type { HostName } from './step.ts'
 
 /** A member of a cluster, as the hosts' record and backup sets have it. */
@@ -16,3 +17,7 @@ export interface Machine {
 }
 
 export const nameServiceRole = (service: { readonly name: string }): string => `service:${service.name}`
+
+/** Returns a DTR replica's default id: a hash of the playbook's name and the host's. */
+export const deriveReplicaId = (playbook: string, host: HostName, attempt = 0): string =>
+  sha256Hex(`${playbook}\0${host}\0${attempt}`).slice(0, 12)

@@ -1,9 +1,5 @@
-import { sha256Hex } from '../plan/canonical.ts'
+import { deriveReplicaId } from '../plan/machine.ts'
 import type { HostName } from '../plan/step.ts'
-
-/** Returns a replica's default id: a hash of the playbook's name and the host's. */
-export const deriveReplicaId = (playbook: string, host: HostName, attempt = 0): string =>
-  sha256Hex(`${playbook}\0${host}\0${attempt}`).slice(0, 12)
 
 /** Returns each DTR replica's id: the playbook's, or else a default that no other replica has. */
 export function assignReplicaIds(
