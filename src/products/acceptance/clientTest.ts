@@ -21,7 +21,7 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
   60: 'the certificate is not trusted',
 }
 
-/** The failures that may concern only the asking host. */
+/** curl's exit codes for DNS and certificate errors. The cause may be the setup of the host that runs curl, not the registry. */
 const LOCAL_FAILURES = [6, 51, 60]
 
 type PullResult = {
@@ -87,7 +87,10 @@ export const replicaTestFact: Fact<PullResult> = {
   }),
 }
 
-/** Returns the queries that test each replica as a client would. The test by the public name covers a single one. */
+/**
+ * Returns queries that test each DTR replica directly, as a client would.
+ * The test through DTR's public name is not enough, because the load balancer sends it to just one replica.
+ */
 export function listReplicaTestQueries(topology: Topology) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology || dtrTopology.dtr.replicas.length < 2 || topology.loadBalancer?.dtr?.servedBy) return []
@@ -126,7 +129,8 @@ export function getClientPullTestResult(topology: Topology, facts: Facts): PullR
   const result = (query && lookUpAnswer(query, facts)) ?? undefined
   const isDnsOrTrustErrorOnClient = result?.isLocal
   if (!isDnsOrTrustErrorOnClient) return result
-  // Without a licence, the acceptance test is not planned, and so no step has set its host up.
+  // A DNS or certificate error may just mean that the client host was never set up. The steps that push the test image do that
+  // setup, but they are skipped while DTR has no licence. So without a licence, ignore the error.
   const doesAcceptanceTestSetUpClient = hasOrWillGetLicense({ topology, facts })
   return doesAcceptanceTestSetUpClient ? result : undefined
 }

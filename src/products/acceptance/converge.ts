@@ -36,11 +36,13 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const mayHaveImage = replicas
     .filter(replica => !newReplicas.includes(replica))
     .some(replica => isDown(replica) || checkHolds(buildImageIntactCheck(dtrTopology, replica), facts))
-  // If the test image may already be in DTR's shared storage, new or restarted replicas only need to pull it.
+  // DTR's replicas share their storage. If the test image may be there already, a new or restarted replica can be tested by a
+  // pull, without another push.
   const pullOnly = mayHaveImage ? newReplicas : []
   const pushStep = buildPushTestImageStep(dtrTopology, contactReplica, client, [trustStep.id], pullOnly)
   const hosts = replicas.map(replica => replica.host)
-  // If the client host lacks DTR's CA certificate, UCP may still install it there. Writing it is quicker than waiting for that.
+  // UCP may install DTR's CA certificate on the client host by itself. If the file is missing, runbook writes it at once anyway,
+  // which is quicker than waiting for UCP.
   const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
   const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [

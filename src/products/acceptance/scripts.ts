@@ -36,7 +36,10 @@ export const clientPullScript = embedScript('products/acceptance/clientPull.sh',
   TEST_LAYER_SHA256,
 })
 
-/** Tests the replica on this host as `clientPullScript` tests the public name, with the same arguments and output. */
+/**
+ * Script that tests a pull and a push against the DTR replica on this host, bypassing the load balancer.
+ * Its arguments and output are the same as those of `clientPullScript`.
+ */
 export const replicaTestScript = `actions=$5
 ${LOCAL_LOG_IN}
 ${READ_TAG}
