@@ -18,33 +18,46 @@ import {
 } from '../inventory/inventory.ts'
 import type { StoredDataPart } from './backupSet.ts'
 
-/** The assessment of a backup set. The file names no image, and can be read without the key. */
+/**
+ * The file in a backup that says whether the backup shows signs of data loss.
+ * It contains no image names, and can be read without the encryption key.
+ */
 export const ASSESSMENT_FILE = 'assessment.json'
 
-/** The loss that a backup set shows for one volume or service. */
+/** A sign, found in a backup, that one volume or service has lost data. */
 export type Mark = {
-  /** The name of the `DataPart`, and of its file in the backup sets that have it. */
+  /** The name of the volume or service, such as 'volume shop_orders'. `file` is the backup file that holds its data. */
   readonly part: string
   readonly file: string
   readonly why: string
-  /** True if the data has shrunk. Only a person knows whether that was meant. */
+  /** True if the data is much smaller than in an earlier backup. runbook cannot tell whether it was deleted on purpose. */
   readonly hasShrunk?: true
-  /** The code of a warning that makes this copy doubtful. The live data is not lost then. */
+  /** Set if a warning during the backup makes the saved data unreliable: the code of that warning. The live data is not lost. */
   readonly caveat?: string
 }
 
-/** The verdict on a backup set's inventory: how many tags could be pulled, and whether any were lost. */
+/** The result of checking a backup for data loss, such as how many image tags could be pulled and whether any were lost. */
 export interface Assessment {
   readonly format: 'runbook.assessment/1'
-  /** Number of tags that could be pulled. Absent if the registry did not list them. */
+  /** Number of image tags that could be pulled. Absent if the registry did not return a list of its tags. */
   readonly tags?: number
-  /** Number of tags for which the registry gave no verdict. A backup set that has any replaces no older set. */
+  /**
+   * Number of image tags that could not be checked. A backup with such tags never counts as a replacement for an older backup.
+   */
   readonly unchecked?: number
-  /** The loss that the backup set shows. A marked set is restored only by name, and replaces no older set. */
+  /**
+   * Describes the data loss that this backup shows, if any. Such a backup is restored only if the user asks for it by name, and
+   * it never counts as a replacement for an older backup.
+   */
   readonly marked?: string
-  /** True if the backup set is marked for its images, but still lists the tags of the last sound set. DTR's database is sound then. */
+  /**
+   * True if the backup shows a loss of images, but the registry still lists at least half of the tags of the last good backup.
+   * This means that DTR's database, which holds the tags, is intact.
+   */
   readonly keepsTags?: true
-  /** The marks of its volumes and services. Sets of earlier releases have only `marked`. */
+  /**
+   * The signs of data loss for each volume and service. Backups made by older runbook versions have `marked` but not this list.
+   */
   readonly marks?: readonly Mark[]
 }
 
@@ -54,8 +67,8 @@ interface EarlierBackup {
 }
 
 /**
- * Judges a new backup set by its inventory. Returns the assessment, and the names of some of the lost tags.
- * @param earlierBackup the newest set of the same registry that is not marked. Tags that were broken in it count as known.
+ * Checks the image tags of a new backup for signs of data loss. Returns the result, and some of the lost tags as examples.
+ * @param earlierBackup the newest good backup of the same registry. Tags that were already broken then are not a new loss.
  */
 export function assessInventory(
   inventory: Inventory | InventoryFailure | undefined,
@@ -76,14 +89,14 @@ export function assessInventory(
   }
   const expected = earlierTags.filter(({ tag }) => !knownBroken.has(tag))
   const { missing } = compareInventories(expected, inventory.tags)
-  // Tags are also deleted on purpose, so only the loss of more than half marks the backup set.
+  // Users also delete tags on purpose, so missing tags count as data loss only if more than half of the tags are gone.
   if (!earlierBackup || missing.length <= expected.length / 2) return { assessment: counts }
   const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlierBackup.name} are gone`
   const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
   return { assessment: { ...counts, marked }, examples }
 }
 
-/** True unless more than half of the earlier tags are no longer listed. A tag without its layers counts as listed. */
+/** True if the registry still lists at least half of the earlier tags, whether or not the layers of those images still exist. */
 export function hasKeptAtLeastHalfOfTags(inventory: Inventory, earlier: Inventory): boolean {
   const listed = new Set(inventory.tags.map(({ tag }) => tag))
   const gone = earlier.tags.filter(({ tag }) => !listed.has(tag))
@@ -99,7 +112,7 @@ const CAVEATS = new Map([
   [LOGIN_REFUSED, "refuses its service's password"],
 ])
 
-/** A warning of a copy or dump, which matching checksums do not rule out. */
+/** A warning that was raised while a volume or service was backed up. It still applies even if the backup's checksums match. */
 export type Caveat = { readonly data: string; readonly code: string }
 
 export function listCaveats(parts: readonly StoredDataPart[]): readonly Caveat[] {

@@ -6,34 +6,46 @@ import type { DatabaseName } from '../../playbook/stacks.ts'
 import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 import { isPointerFile, namePointerFile, type Snapshot } from './snapshot.ts'
 
-/** The parts of a backup set, in the order in which they are created. */
+/** The archives of a backup, in the order in which they are created. 'papers' holds the playbook, certificates and keys. */
 export type PartName = 'papers' | 'swarm' | 'ucp' | 'dtr' | 'images'
 
-/** A file of a backup set with the data of an application, such as a volume. */
+/** Describes a file in a backup that holds application data, such as a copy of a volume or a database dump. */
 export interface DataPart {
-  /** The name of its `DataItem`, such as 'volume shop_orders'. */
+  /** The name of the backed-up volume or service, such as 'volume shop_orders'. */
   readonly name: string
   readonly file: string
   readonly how: 'copy' | 'dump'
-  /** The known database whose commands have made the file. The same ones restore it, whatever the playbook says by then. */
+  /**
+   * The kind of database, if the file was made with runbook's built-in dump commands for that database.
+   * A restore uses the built-in commands for the same database, even if the playbook has changed since the backup.
+   */
   readonly database?: DatabaseName
   /** The host from which the data was read. */
   readonly host: string
-  /** The unit of the `count` in the file's record, as a plural such as 'files'. Without a count, the file's size is used. */
+  /** The unit in which the amount of data is counted, such as 'files'. If there is no count, the file's size is used instead. */
   readonly unit: string
-  /** The time at which the data was created on that host. It tells this copy from a later one with the same name. */
+  /** When the volume was created on that host, in Unix seconds. This distinguishes it from a later volume with the same name. */
   readonly born?: number
-  /** The reason why this may not be the data of earlier backup sets, as after a loss. A set with such a part is marked. */
+  /**
+   * Why this data may not be the same data that earlier backups saved, for example because the volume was lost and recreated.
+   * If this is set, the backup is flagged as showing data loss.
+   */
   readonly doubt?: string
-  /** True if the data was read while its stack's writers were stopped. Such parts of a stack are from one moment. */
+  /**
+   * True if the services that write to this data were stopped during the backup.
+   * Within one stack, all files with this flag show the data at the same point in time.
+   */
   readonly stopped?: true
 }
 
 /** A backup's manifest, stored as `set.json`: the archives that belong to the backup, and what a restore needs to know. */
 export interface BackupSet {
-  /** Format 2 has snapshots in place of some files. Versions that know nothing of restic neither restore nor prune such a set. */
+  /**
+   * In format 2, some of the data is stored in restic snapshots instead of files.
+   * Older runbook versions without restic support neither restore nor delete a backup in format 2.
+   */
   readonly format: 'runbook.backup/1' | 'runbook.backup/2'
-  /** The id of the restic repository that has the set's images and data. */
+  /** The id of the restic repository that holds this backup's images and application data. */
   readonly restic?: string
   /** The backup's name, which is also its folder in the store, such as '20261122T223000Z-1c07'. */
   readonly set: string
@@ -42,26 +54,39 @@ export interface BackupSet {
   readonly parts: readonly PartName[]
   /** The product versions that ran when the backup was made; '' if unknown. */
   readonly versions: { readonly engine: string; readonly ucp: string; readonly dtr: string }
-  /** The manager that was backed up; its raft log works only at that address. All fields are '' without a swarm. */
+  /**
+   * The swarm, and the manager on which it was backed up. The saved Raft log works only at that manager's address.
+   * If the cluster has no swarm, `host`, `address` and `clusterId` are ''.
+   */
   readonly swarm: {
     readonly host: string
     readonly address: string
     readonly clusterId: string
-    /** The id of the cluster's first swarm, if a restore has made this one in its place. */
+    /** If this swarm was created by a restore to replace a lost swarm: the cluster id of the original swarm. */
     readonly origin?: string
-    /** The IP address at which the swarm knew that manager, if it is not `address`. */
+    /** The IP address that the manager advertised to the swarm, if it differs from `address`. */
     readonly advertised?: string
-    /** True if the cluster was reset before this swarm was made, which so owes no earlier data. */
+    /**
+     * True if `runbook reset` wiped the cluster before this swarm was created. The swarm is then not expected to have older data.
+     */
     readonly followsReset?: true
-    /** The objects that only the raft log has, and no playbook, such as 'service cron'. Older backup sets do not say. */
+    /** Swarm objects that the playbook does not create, such as 'service cron'. Older backups lack this list. */
     readonly undeclared?: readonly string[]
-    /** The needs of the services among these. If this is set, papers.tar has the specs of all but the secrets. */
+    /**
+     * What each service in `undeclared` needs in order to run, such as volumes and secrets.
+     * If this is set, the archive papers.tar contains the spec of every object in `undeclared`, except for secrets.
+     */
     readonly services?: { readonly [name: string]: ServiceNeeds }
-    /** In older sets: the settings of the overlay networks that the stacks expect. */
+    /** The settings of the overlay networks that the stacks expect to exist. Only older backups have this field. */
     readonly networks?: { readonly [name: string]: SwarmNetwork }
-    /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
+    /**
+     * Managers in the playbook that the swarm had already dropped at the time of the backup.
+     * Any swarm state on those hosts is older than this backup.
+     */
     readonly withoutManagers?: readonly string[]
-    /** The later backup set from which a restore takes the swarm. It is never stored. */
+    /**
+     * Set during a restore if the swarm is taken from a newer backup: the name of that backup. It is never written to set.json.
+     */
     readonly laterSet?: string
   }
   /** Whether UCP encrypted its backup archive with a passphrase. */
@@ -77,30 +102,45 @@ export interface BackupSet {
     readonly host: string
     readonly externalUrl: string
     readonly storage: string
-    /** A storage that an earlier restore has left behind. It may come back, with images that this one lacks. */
+    /**
+     * The image storage that the registry used until an earlier restore switched it to the current storage.
+     * The old storage may become available again, and may hold images that the current storage lacks.
+     */
     readonly formerStorage?: string
     readonly version: string
   }
-  /** True if the backup set has a list of the registry's tags. */
+  /** True if the backup contains a list of the registry's image tags. */
   readonly inventory?: true
-  /** How the images are backed up; absent without a registry or without `backup.images`. A snapshot's commands are never run from here. */
+  /**
+   * How the images were backed up; absent if there is no registry or the playbook has no `backup.images`.
+   * For storage snapshots, this includes commands. A restore never runs those commands, but takes them from the playbook.
+   */
   readonly images?: NonNullable<BackupSpec['images']>
   readonly data?: readonly DataPart[]
-  /** The addresses of the services' members, in a backup set with neither swarm nor registry. */
+  /**
+   * The addresses of the hosts that run the playbook's `services:`. They identify a cluster that has no swarm and no registry.
+   */
   readonly addresses?: readonly string[]
-  /** The cluster's machines. Older backup sets do not say. */
+  /** The machines of the cluster. Older backups lack this list. */
   readonly machines?: readonly Machine[]
-  /** The images that the stacks ran with, by service. */
+  /** The image that each swarm service was running at the time of the backup. */
   readonly services?: { readonly [service: string]: string }
-  /** The values that the swarm had for `keep.variables` and for released variables, by stack. Only single words, such as tags, are stored. */
+  /**
+   * Stack variables whose deployed values can differ from the playbook, with those values, by stack.
+   * This covers the variables in `keep.variables`, and variables that a deployment has overridden, such as an image tag.
+   * A value is stored only if it is a single word.
+   */
   readonly variables?: { readonly [stack: string]: { readonly [variable: string]: string } }
-  /** The playbook's values of the released variables, by stack. A value is '' if that is unknown, or no single word. */
+  /**
+   * For each variable that a deployment has overridden, the value that the playbook had for it, by stack.
+   * The value is '' if it is unknown or is not a single word.
+   */
   readonly overridden?: { readonly [stack: string]: { readonly [variable: string]: string } }
 }
 
-/** What a service needs besides its spec, before another swarm may start it. */
+/** What a swarm service depends on besides its spec. A restore uses this to decide whether a new swarm may start the service. */
 export type ServiceNeeds = {
-  /** Its local volumes, and the folders that it writes to. */
+  /** The local volumes that the service mounts, and the host folders that it writes to. */
   readonly volumes: readonly string[]
   readonly secrets: readonly string[]
   readonly hasOneTask: boolean
@@ -108,24 +148,27 @@ export type ServiceNeeds = {
   readonly runsOnce: boolean
 }
 
-/** A data part with the checksum, size and count from its record in the store. */
+/** A backed-up volume or dump, with the checksum, size and item count that were saved next to the file. */
 export interface StoredDataPart extends DataPart {
   readonly sha256: string
   readonly bytes: number
   readonly count: number
-  /** The room that the data took on its host. Older backup sets lack it. */
+  /** The disk space that the data used on its host. Older backups lack this field. */
   readonly megabytes?: number
-  /** The codes of the warnings of its copy or dump. */
+  /** The codes of the warnings that were raised while the data was copied or dumped. */
   readonly warnings?: readonly string[]
-  /** Set if the file only points to a snapshot. `bytes` is then the size of the snapshot's data. */
+  /** Set if the data is in a restic snapshot, and the file just refers to it. `bytes` is then the size of the snapshot's data. */
   readonly snapshot?: Snapshot
-  /** The backup set that has the file, if a restore takes it from a later one than the rest. */
+  /** Set if a restore takes this file from a newer backup than the other files: the name of that newer backup. */
   readonly laterSet?: string
 }
 
 export const getBackupName = ({ set: name }: BackupSet): string => name
 
-/** Returns the id that the backed-up swarm shares with those that restores have made in its place; '' without a swarm. */
+/**
+ * Returns the cluster id of the original swarm, or '' if the backup has no swarm.
+ * This id stays the same when a restore replaces a lost swarm with a new swarm.
+ */
 export const getSwarmOrigin = ({ swarm }: BackupSet): string => swarm.origin ?? swarm.clusterId
 
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
@@ -134,7 +177,9 @@ export function identifyCluster({ swarm, registry, addresses }: BackupSet): stri
   return registry ? `${registry.externalUrl} ${registry.storage}` : (addresses?.join(' ') ?? '')
 }
 
-/** Returns the name under which a backup of the open-source registry records its storage. */
+/**
+ * Returns the name by which a backup identifies the registry's storage: the NFS URL, the path, or else the kind, such as 's3'.
+ */
 export function nameStorage(storage: StorageSpec): string {
   if (storage.kind === 'nfs') return storage.url
   return storage.kind === 'path' ? storage.path : storage.kind
@@ -148,7 +193,10 @@ export function archiveFileName(part: PartName): string {
   return `${part}.tar`
 }
 
-/** Returns the file that a backup set has for a part: the archive, or the pointer to a snapshot. */
+/**
+ * Returns the name of the file that holds one part of a backup, such as 'swarm.tar'.
+ * If the images are stored in restic, their file is 'images.restic.json', which refers to the restic snapshot.
+ */
 export function namePartFile({ restic, images }: BackupSet, part: PartName): string {
   const isSnapshot = part === 'images' && images?.kind === 'copy' && restic !== undefined
   return isSnapshot ? namePointerFile(archiveFileName(part)) : archiveFileName(part)
@@ -235,33 +283,41 @@ const expectedManifestFields: ArchiveCriteria = {
   atLeast: 6,
 }
 
-/** True for a name that is safe in a path, and in the place of `{set}` in a command. */
+/** True if a backup name is safe to use in a file path, and to substitute for the placeholder `{set}` in a user's command. */
 export const isSetName = (name: string): boolean => /^[A-Za-z0-9][\w.-]*$/.test(name)
 
 export const RENAME_HELP = "give the backup's folder a name of letters, digits, '.', '_' and '-'"
 
-/** Maximum number of data parts that a screen lists in full. Of more, it names those that need attention. */
+/**
+ * Maximum number of backed-up volumes and services to list in full. A longer list is cut down, but keeps entries with problems.
+ */
 export const MAX_NAMED_PARTS = 5
 
-/** The tags of a backup set. In an encrypted store the file is encrypted, because it names images. */
+/** The file in a backup that lists the registry's image tags. It reveals image names, so it is encrypted if the backup is. */
 export const INVENTORY_FILE = 'inventory.txt'
 
-/** True if the set was made of a swarm, with or without its raft log. */
+/** True if the backed-up cluster had a swarm, whether or not the backup includes the swarm's Raft log. */
 export const isOfSwarm = ({ swarm }: BackupSet): boolean => swarm.host !== ''
 
-/** Lists the managers of the backed-up swarm. Older sets name only the one that was archived. */
+/** Lists the managers of the backed-up swarm. Older backups name just one manager: the host on which the swarm was backed up. */
 export function listManagersOfBackup({ swarm, machines = [] }: BackupSet) {
   const others = machines.filter(({ name, roles }) => roles.includes('manager') && name !== swarm.host)
   const addresses = swarm.advertised === undefined ? [] : [swarm.advertised]
   return [{ name: swarm.host, address: swarm.address, addresses }, ...others]
 }
 
-/** Lists the undeclared objects whose specs the backup has. Their names become arguments on a host. */
+/**
+ * Lists the swarm objects that the playbook does not create, and whose specs the backup contains.
+ * The names are passed as arguments to commands on a host, so names with unusual characters are left out.
+ */
 export function listSavedObjects({ swarm: { undeclared = [], services } }: BackupSet): readonly string[] {
   return services ? undeclared.filter(object => /^(service|network|config) \w[\w.-]*$/.test(object)) : []
 }
 
-/** Lists the undeclared objects that a restore onto new machines does not bring back. */
+/**
+ * Lists the swarm objects that a restore onto new machines does not bring back.
+ * The playbook does not create these objects, and the backup cannot fully recreate them without the swarm's Raft log.
+ */
 export function listObjectsOnlyInRaftLog(backupSet: BackupSet): readonly string[] {
   const { undeclared = [], networks = {}, services = {} } = backupSet.swarm
   const incomplete = Object.entries(services)

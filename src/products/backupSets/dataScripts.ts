@@ -1,12 +1,12 @@
-// Shell code that the backups of volumes and of declared services share.
+// Shell code that is used both to back up Docker volumes and to back up the systemd services in the playbook's `services:`.
 import { embedScript } from '../../embed/script.ts'
 import { CHANGED_DURING_COPY, DATABASE_CHANGED, UNCHECKED_PIPE } from '../../findings/volumes.ts'
 import { CHECKS_ITS_PIPES } from '../../plan/strictScript.ts'
 
 /**
- * Runs the user's command in `$1`, so that a pipeline fails with any of its parts even if the command does not check that itself.
- * BusyBox has `pipefail`, and Debian 12's dash
- * has not. The code has no single quote, so that it can be passed to the shell of a container.
+ * Shell code that runs the user's command `$1` with `pipefail`, so that a pipeline fails if any command in it fails.
+ * BusyBox supports `pipefail`, but Debian 12's dash does not. If no shell supports it, an unchecked pipe causes a warning.
+ * This code contains no single quotes, so that it can be passed to a shell inside a container.
  */
 export const RUN_USER_COMMAND = `if command -v bash >/dev/null; then bash -o pipefail -c "$1"
 elif sh -o pipefail -c : 2>/dev/null; then sh -o pipefail -c "$1"

@@ -54,26 +54,32 @@ export const backupSetFact: Fact = {
 export type BackupRecord = {
   readonly set: string
   readonly ageSeconds: number
-  /** The name of the playbook. Records of earlier releases lack it. */
+  /** The name of the playbook. Absent if an older runbook version made the backup. */
   readonly cluster?: string
   /** False if the backup has failed. */
   readonly complete?: boolean
   readonly verified?: boolean
-  /** The problem for which a later check has refused the backup set. */
+  /** The damage that a later verification found in the backup, if any. */
   readonly damage?: string
-  /** Set by `status`, never by a host: the store does not have the set. */
+  /** True if the backup is no longer in the backup store. `runbook status` adds this field; the hosts never save it. */
   readonly isMissing?: boolean
-  /** The backup set's marks, without those of data that was restored since. They replace the marks of all older records. */
+  /**
+   * The signs of data loss that this backup shows, except for data that has been restored since.
+   * Once a newer backup has this list, the lists of all older backups are ignored.
+   */
   readonly marks?: readonly Mark[]
   readonly caveats?: readonly Caveat[]
   readonly trials?: Trials
   /** True if the host has this backup's record because the backup was restored there, not created there. */
   readonly restored?: boolean
-  /** The images that services ran until this backup was restored, and those that they got; '' for none. */
+  /** The services whose image changed when this backup was restored, with the image before and after ('' for no image). */
   readonly lostReleases?: readonly Readonly<Record<'service' | 'lost' | 'restored', string>>[]
-  /** The objects, such as 'secret token', that the restore of this backup into a new swarm has not brought back. */
+  /** Swarm objects, such as 'secret token', that were not recreated when this backup was restored into a new swarm. */
   readonly missing?: readonly string[]
-  /** The volumes that lack data, a grant or a login since their last restore, from whichever backup. */
+  /**
+   * Volumes whose latest restore was incomplete, because data, a database grant or a login was missing.
+   * That restore may have used a different backup.
+   */
   readonly incomplete?: readonly string[]
   /** True if `runbook reset` has removed the cluster since the backup. */
   readonly reset?: boolean
@@ -86,7 +92,7 @@ export type BackupRecord = {
   /** The swarm manager and the DTR replica that were backed up. The playbook must still list both to restore the backup. */
   readonly manager?: string
   readonly replica?: string
-  /** The id of the set's restic repository. */
+  /** The id of the restic repository that holds the backup's data. */
   readonly restic?: string
 }
 
@@ -109,7 +115,8 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
       const record = parseOrReport<BackupRecord>('backupRecord', json, file, report)
       return record ? [{ ...record, ageSeconds: now - Number(startedAt) }] : []
     })
-    // Sets of the same second are ordered by name, the later name first.
+    // The script prints the backups in order of name. Reverse that order, so that among backups that started in the same second,
+    // the later name comes first.
     return records.toReversed().sort((a, b) => a.ageSeconds - b.ageSeconds)
   },
 }

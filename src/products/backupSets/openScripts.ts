@@ -19,8 +19,8 @@ export const ARCHIVE_REGISTRY_IMAGES = embedScript('products/backupSets/archiveR
 
 /**
  * Script that prints whether the registry's storage is empty, has images, or is being restored from a backup.
- * Arguments: STORAGE-FOLDER BACKUP-NAME [tests]. With an empty name, an interrupted restore of any backup is reported.
- * With `tests`, the test images count too.
+ * Arguments: STORAGE-FOLDER BACKUP-NAME [tests]. If BACKUP-NAME is empty, an interrupted restore of any backup is reported.
+ * runbook's own test images are ignored unless the argument `tests` is given.
  */
 export const PRINT_STORAGE_STATE = `at=$1 mark=$1/.runbook-restore-$2 tests=\${3:+-}
 [ -z "\${silent_storage-}" ] && { timeout -s KILL 10 ls "$at" >/dev/null 2>&1; [ $? -lt 124 ]; } || { echo "$at hangs" >&2; exit 1; }

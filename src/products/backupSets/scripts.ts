@@ -86,10 +86,16 @@ echo end=1`
 export const PRINT_BACKUP_RECORD = `if [ -f "$1/$2.json" ]; then tr -d '\\n' <"$1/$2.json"; echo; fi
 echo end=1`
 
-/** While this file lies in the restore's folder, the host's swarm state is half restored and may be overwritten. */
+/**
+ * Marker file in the working folder of a restore. While it exists, the host's swarm state is only partly restored, so a retry may
+ * overwrite that state.
+ */
 export const RESTORING_MARKER = '.restoring'
 
-/** Replaces `RESTORING_MARKER` once a swarm without UCP can be used, until it has its Raft snapshot and no dead nodes. */
+/**
+ * Marker file for the last phase of restoring a swarm without UCP. `RESTORING_MARKER` is renamed to this once the swarm works.
+ * The file is deleted after the swarm has written a Raft snapshot and its dead nodes have been removed.
+ */
 export const FINISHING_MARKER = '.finishing'
 
 export const RESTORE_SWARM = embedScript('products/backupSets/restoreSwarm.sh', { RESTORING_MARKER })
@@ -122,10 +128,10 @@ free=$(free_mb "$1") || exit
  */
 export const MARK_IMAGES_PENDING = `mkdir -p "$1" && : >"$1/images.wanted.kept"`
 
-/** Deletes that marker file. Arguments: FOLDER. */
+/** Deletes the marker file that `MARK_IMAGES_PENDING` creates. Arguments: FOLDER. */
 export const UNMARK_IMAGES_PENDING = `rm -f "$1/images.wanted.kept"`
 
-/** Script that adds `"reset":true` to the record of each backup set. Arguments: FOLDER. */
+/** Script that notes that `runbook reset` has run, by adding `"reset":true` to each backup's JSON file. Arguments: FOLDER. */
 export const NOTE_RESET = `for one in "$1"/*.json; do
   [ ! -f "$one" ] || grep -q '"reset":true' "$one" || sed -i '1s/^{/{"reset":true,/' "$one" || exit
 done`

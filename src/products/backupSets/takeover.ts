@@ -1,16 +1,22 @@
-/** The note that a restore has put one cluster in the place of others. `diagnosis/lineage.ts` says how clusters are named here. */
+/**
+ * Records that a restore has created a new cluster (`successor`) to replace one or more old clusters (`replaced`).
+ * A cluster is identified by its swarm id, or by the addresses of its machines if it has no swarm.
+ */
 export interface Takeover {
   /** The playbook's name. */
   readonly cluster: string
   /** In RFC 3339 format. */
   readonly at: string
-  /** The backup set with which the successor began. */
+  /** The name of the backup from which the new cluster was restored. */
   readonly set: string
   readonly successor: string
   readonly replaced: readonly string[]
 }
 
-/** The file of a store that has all takeovers. It lies beside the sets, so that it outlives them. */
+/**
+ * The file in the backup store that records which cluster has replaced which.
+ * It is outside the folders of the individual backups, so that it remains when old backups are deleted.
+ */
 export const TAKEOVERS_FILE = '.takeovers.json'
 
 export const isSameTakeover = (a: Takeover, b: Takeover): boolean =>

@@ -1,19 +1,22 @@
-/** The last trial restore of each volume and service of a backup set. */
+/** The file in a backup that holds the result of the latest test restore of each volume and service. */
 export const TRIALS_FILE = 'trials.json'
 
-/** The result of restoring one part of a backup set beside the running data. A trial that could not be made has none. */
+/**
+ * The result of a test restore, which restores one volume or service from a backup without touching the live data.
+ * If the test could not be run at all, no result is saved.
+ */
 export type Trial = {
-  /** The time at which it ended, in ISO 8601. */
+  /** When the test restore ended, in ISO 8601 format. */
   readonly at: string
   /** The time that the restore took. */
   readonly seconds: number
-  /** Why the copy did not come back. Absent if it did. */
+  /** Why the test restore failed. Absent if the data was restored. */
   readonly failure?: string
-  /** Why the copy that came back may lack data. Such a trial proves nothing. */
+  /** Why the restored data may be incomplete. A test restore with a warning does not count as passed. */
   readonly warning?: string
 }
 
-/** Begins the warning of a trial whose copy lacks data or a login. */
+/** Prefix of the warning that a test restore gets if the restored database lacks data or a login. */
 export const NOT_WHOLE = 'not whole: '
 
 export const isCopyIncomplete = ({ warning }: Trial): boolean => warning?.startsWith(NOT_WHOLE) === true
@@ -21,7 +24,7 @@ export const isCopyIncomplete = ({ warning }: Trial): boolean => warning?.starts
 export const hasRestoreTrialPassed = (result: Trial | undefined): boolean =>
   result !== undefined && result.failure === undefined && result.warning === undefined
 
-/** By the name of the `DataPart`, such as 'volume shop_orders'. */
+/** The results of test restores, keyed by the name of the volume or service, such as 'volume shop_orders'. */
 export type Trials = { readonly [part: string]: Trial }
 
 export function formatRestoreTrialsFile(resultByVolumeOrService: Trials): string {
