@@ -82,8 +82,8 @@ type KeepalivedState = {
 }
 
 /**
- * Reads keepalived.conf. The query is `volatile`: its answer is not part of the checksum that identifies a plan.
- * The reason is that the answer is not always there: some hosts are asked only with `--prune`.
+ * Reads keepalived.conf. Some hosts get this query only when `--prune` is given, so the answer is not always available.
+ * The query is therefore `volatile`, which leaves its answer out of the checksum that identifies a plan.
  */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
@@ -109,7 +109,9 @@ export const keepalivedFact: Fact<KeepalivedState> = {
   },
 }
 
-/** Like `keepalivedFact`, this is `volatile` because it is not always asked. */
+/**
+ * Looks for runbook's keepalived check script. This query is not always made, so `volatile` keeps it out of the plan's checksum.
+ */
 const checkScriptFact: Fact = {
   name: 'loadBalancer.checkScript',
   about:

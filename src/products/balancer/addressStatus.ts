@@ -29,7 +29,10 @@ export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): Stat
   return { item, state: 'degraded', detail: 'no balancer has it' }
 }
 
-/** Reports a shared address that has left the playbook, but not the balancers. Clients may still use it. */
+/**
+ * Returns a row for `runbook status` if the shared IP address was removed from the playbook, but is still configured on the load
+ * balancers. Clients may still be using that address.
+ */
 export function buildRowsForSharedIpRemovedFromPlaybook(
   { hosts }: ManagedSpec,
   facts: Facts,

@@ -107,8 +107,8 @@ function planKeepalivedUpdateOrder({ hosts, address }: SharedAddressSpec, facts:
 }
 
 /**
- * Adds the keepalived steps to the balancers' steps, so that one host is changed at a time.
- * With `--prune`, also removes keepalived from hosts that no longer share the address.
+ * Adds the steps that set up keepalived to the load balancers' own steps, ordered so that one host is changed at a time.
+ * With `--prune`, it also adds steps that remove keepalived from hosts that should no longer share the IP address.
  */
 export function addSharedAddressSteps(
   context: Context,
@@ -145,7 +145,8 @@ export function listKeepalivedHostsInRemovalOrder(
   const configOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
   const isConfiguredByRunbook = (host: HostName) => configOf(host)?.ours
   const configured = hosts.filter(isConfiguredByRunbook)
-  // keepalived goes on running when its configuration is deleted. Its peers and its check script still show it then.
+  // keepalived keeps running after its configuration file is deleted. Such a host can still be recognized: other hosts list it as
+  // a peer, or it still has runbook's check script.
   const namedAsPeer = configured.flatMap(host => configOf(host)?.peers ?? [])
   const hasTraces = (host: HostName) =>
     namedAsPeer.includes(host) || lookUpAnswer(checkScriptQuery(host), facts)
@@ -162,7 +163,7 @@ const systemctlKeepalivedOp = (verb: 'start' | 'stop'): Op => execOp(['systemctl
  * Extends the step that configures a load balancer, for hosts that share an IP address:
  * - Sets `ip_nonlocal_bind`, so that a standby host can listen on the shared address without holding it.
  * - Stops keepalived during a switch between HAProxy and NGINX, so that another host takes over the address and its clients.
- *   A holder that is updated first keeps the address, since no other host is known to be ready for it.
+ *   This is skipped if the host that holds the address is updated first, since no other host is known to be ready to take over.
  */
 function adaptConfigureStepToSharedIp(
   facts: Facts,
@@ -209,7 +210,8 @@ function buildConfigureKeepalivedStep(
   const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
   const hasConfig = fileDigestCheck(host, keepalivedPaths.config, sha256Hex(text), '0644')
   const keepalived = lookUpAnswer(keepalivedQuery(host), facts)
-  // If keepalived's state is unknown, its configuration file shows whether it has joined.
+  // Decide whether keepalived is new on this host. If its state is unknown, it counts as new unless the expected configuration
+  // file is already there.
   const isNew =
     keepalived === undefined ? !checkHolds(hasConfig, facts) : order.isFresh || keepalived === null
   const isJoining = host !== order.holder && isNew
@@ -253,7 +255,8 @@ export function buildRemoveAddressSteps(
     // A reinstalled host has no keepalived service at all, which also counts as stopped.
     return { ...service, is: lookUpAnswer(service, facts) === null ? null : { active: false } }
   }
-  // A configuration that somebody has deleted does not show that the other files are gone.
+  // Normally, a missing keepalived.conf shows that the removal is done. But if somebody has already deleted that file by hand,
+  // runbook's other files may remain, so require the check script to be gone too.
   const listTelltaleFiles = (host: HostName): readonly string[] =>
     lookUpAnswer(keepalivedQuery(host), facts) === null
       ? [keepalivedPaths.config, keepalivedPaths.check]

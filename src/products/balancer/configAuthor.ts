@@ -25,7 +25,10 @@ export const configAuthorFact: Fact<(typeof AUTHORS)[number]> = {
 
 export const configAuthorQuery = (host: HostName, path: string) => factQuery(configAuthorFact, host, { path })
 
-/** Asks for the authors of the configurations that are not known to be runbook's. */
+/**
+ * Returns queries that find out who wrote the existing load balancer and keepalived configuration files.
+ * Files that are already known to come from runbook are skipped.
+ */
 export function listConfigAuthorQueries(topology: Topology, facts: Facts) {
   const spec = findManagedBalancer(topology)
   if (!spec) return []

@@ -140,7 +140,10 @@ function buildCloseOldConnectionsStep(
   }
 }
 
-/** Builds a step for each server that is in `sourcePools` but not in `excludedPools`. */
+/**
+ * Builds steps that add servers to an external load balancer, or remove them from it.
+ * There is one step for each server that is in `sourcePools` but not in `excludedPools`.
+ */
 function buildExternalServerSteps(
   spec: ExternalSpec,
   verb: 'add' | 'remove',

@@ -271,8 +271,9 @@ export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts
 }
 
 /**
- * NGINX reports no server states, and is drained by loading another configuration. Returns checks that each NGINX which has
- * the playbook's configuration now has it again.
+ * Returns checks that each NGINX load balancer is back on its normal configuration after a server was drained.
+ * NGINX drains a server by loading a temporary configuration, and reports no server states that could be checked instead.
+ * A load balancer is skipped if it did not have the playbook's configuration before the drain.
  */
 export function buildConfigRestoredAfterDrainChecks(topology: Topology, facts: Facts): readonly Check[] {
   const spec = findManagedBalancer(topology)

@@ -53,7 +53,10 @@ export function listServersInBalancers(topology: Topology, facts: Facts, pool: s
   return [...new Set(listPoolEntries(topology, facts, pool).map(({ host }) => host))].sort()
 }
 
-/** NGINX tells no states, so all its servers may get clients. */
+/**
+ * Lists the servers that each load balancer has in a pool, and whether each server may be getting clients.
+ * NGINX does not report which servers are up, so all of its servers are assumed to get clients.
+ */
 export function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts, pool: string) {
   if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
   const toHostName = (address: string): string =>
@@ -69,8 +72,9 @@ export function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts,
 }
 
 /**
- * Lists the former servers to which the balancers send a pool's clients, if none of the playbook's servers shares that work.
- * @param downHosts servers of the playbook that serve nobody, whatever the balancers say
+ * Detects a pool in which all clients go to servers that the playbook no longer lists, and returns those servers.
+ * Returns an empty list if any server that the playbook does list may be getting clients.
+ * @param downHosts servers in the playbook that are known to be down, even if a load balancer reports them as up
  */
 export function listFormerServersCarryingAllTraffic(
   topology: Topology,

@@ -5,13 +5,17 @@ import type { Topology } from '../../playbook/topology.ts'
 import { checkScriptQuery, holdsAddressQuery, keepalivedQuery, networkScanQuery } from './addressFacts.ts'
 import { type ManagedSpec, findManagedBalancer } from './pools.ts'
 
-/** A host that has left the balancers, but whose keepalived is still set up for the shared address `ip`. */
+/** A host that the playbook no longer lists as a load balancer, but on which keepalived is still configured for `ip`. */
 interface FormerBalancer {
   readonly host: HostName
   readonly ip: string
 }
 
-/** With `--prune` every host is asked, because the balancers that knew a former one may have been rebuilt. */
+/**
+ * Returns the queries that read keepalived's configuration on the load balancers.
+ * With `--prune`, all hosts are queried. A removed load balancer is normally found in the peer lists of the current load
+ * balancers, but those hosts may have been rebuilt since.
+ */
 export function listKeepalivedQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
   return topology.prune ? listKeepalivedQueriesForAllHosts(topology) : spec.hosts.map(keepalivedQuery)
 }
@@ -20,7 +24,10 @@ function listKeepalivedQueriesForAllHosts(topology: Topology): readonly FactRef[
   return lockableHosts(topology).flatMap(host => [keepalivedQuery(host), checkScriptQuery(host)])
 }
 
-/** Asks all hosts if the shared address is in use, but by none of the balancers: a former one may have it. */
+/**
+ * Handles the case that the shared IP address is in use, but no current load balancer holds it.
+ * A former load balancer may still hold the address, so this returns queries for keepalived on all hosts.
+ */
 export function listQueriesToFindSharedIpHolder(topology: Topology, facts: Facts): readonly FactRef[] {
   const spec = findManagedBalancer(topology)
   if (!spec?.address) return []
@@ -31,7 +38,10 @@ export function listQueriesToFindSharedIpHolder(topology: Topology, facts: Facts
   return mayFormerBalancerHoldIp ? listKeepalivedQueriesForAllHosts(topology) : []
 }
 
-/** Finds former balancers among the peers of the current ones, and by their own files if they were asked. */
+/**
+ * Lists the hosts that are no longer load balancers, but may still run keepalived. Such a host is found in the peer list of a
+ * current load balancer, or by its own keepalived files if the host was queried.
+ */
 export function listFormerBalancers(
   topology: Topology,
   spec: ManagedSpec,
@@ -40,7 +50,8 @@ export function listFormerBalancers(
   const ipByHost = new Map<HostName, string>()
   for (const host of Object.keys(topology.hosts)) {
     const config = lookUpAnswer(keepalivedQuery(host), facts)
-    // keepalived goes on running when its configuration is deleted. Its check script, or a peer, still shows it then.
+    // keepalived keeps running after its configuration file is deleted. Such a host can still be recognized: it still has
+    // runbook's check script, or other hosts list it as a peer.
     const hasOnlyCheckScript = config === null && !!lookUpAnswer(checkScriptQuery(host), facts)
     if (hasOnlyCheckScript && !ipByHost.has(host)) ipByHost.set(host, spec.address?.ip ?? '')
     if (!config?.ours) continue

@@ -1,4 +1,4 @@
-/** The balancers as clients meet them. */
+/** Determines whether the load balancers are working from a client's point of view. */
 import type { DowntimeQuery, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -17,8 +17,8 @@ export function isBalancerRunning({ kind }: ManagedSpec, host: HostName, facts: 
 }
 
 /**
- * Tells whether the balancers send a product's clients to a server; undefined if that could not be told.
- * It is true without a balancer of runbook's own, since nothing that runbook sees is then in the clients' way.
+ * Returns whether the load balancers forward clients to at least one server of the given product; undefined if unknown.
+ * If runbook manages no load balancer for the product, returns true, since runbook knows of nothing that could block clients.
  */
 export function doBalancersForwardToProduct(
   topology: Topology,

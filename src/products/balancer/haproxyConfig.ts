@@ -75,10 +75,12 @@ defaults
 }
 
 /**
- * A check that is refused or answered with an error fails at once, so seven of them take a server out within two seconds.
- * One that cannot connect or finish the TLS handshake lasts as long as `inter`. The seventh then begins after seven seconds:
- * a shorter stall changes nothing, and a dead host is out within nine.
- * `timeout check` limits only the wait for the answer. The open-source registry does no work for it, and may have no handshake.
+ * Timing of HAProxy's health checks. A server is marked as down after seven failed checks in a row.
+ * - If the server refuses the connection or returns an error, each check fails at once. The server is down within two seconds.
+ * - If the connection or the TLS handshake hangs, each check lasts as long as `inter`. The seventh check then begins after
+ *   seven seconds, so a shorter stall has no effect, and a dead host is marked as down within nine seconds.
+ * A separate setting, `timeout check`, limits just the wait for the response. It is shorter for the open-source registry, which
+ * needs no work to answer a check, and may run without TLS.
  */
 const CHECK_TIMING = 'inter 1s fastinter 150ms fall 7 rise 2'
 

@@ -25,16 +25,22 @@ import { isUcpBalancerUnreachable, listRouteOpenChecks } from './ucpRoute.ts'
 
 const section = 'Load balancer'
 
-/** A new HAProxy reports every server as up until it has checked it, and no later plan may rest on that. */
+/**
+ * A newly started HAProxy reports every server as up until the server's first health check.
+ * This operation waits for those checks, so that a later plan is not based on wrong server states.
+ */
 const awaitFirstChecksOp = scriptOp(haproxyAwaitChecksScript, 'runbook-haproxy-first-checks', [], 30)
 
-/** @param awaitedPools the servers that must be up in the end. The configuration has all. */
+/**
+ * Plans installing and configuring HAProxy or NGINX on each load balancer host.
+ * @param awaitedPools the servers that must be up before the steps count as done. The configuration always lists all servers.
+ */
 export function planManagedBalancer(
   context: Context,
   spec: ManagedSpec,
   awaitedPools = listPools(context.topology),
 ): readonly Step[] {
-  // A recovery may leave out every balancer.
+  // A recovery plan can skip hosts, so there may be no load balancer left to set up.
   if (spec.hosts.length === 0) return []
   const steps = spec.hosts.flatMap(host => [
     installBalancerStep(context, spec, host),
@@ -51,7 +57,10 @@ export function listQueriesToFindStoppedBalancers({ loadBalancer: spec }: Topolo
   ])
 }
 
-/** Returns the balancers that answer, but on which the balancer program does not run. With a shared address, keepalived must be set up there. */
+/**
+ * Returns the reachable load balancer hosts on which neither HAProxy nor NGINX is running.
+ * If the load balancers share an IP address, a host is included only if keepalived is already configured on it.
+ */
 export function listBalancersThatOnlyNeedStart(
   { loadBalancer: spec }: Topology,
   facts: Facts,
@@ -65,7 +74,10 @@ export function listBalancersThatOnlyNeedStart(
   })
 }
 
-/** Plans starting balancers ahead of their turn, without waiting for the servers behind them. */
+/**
+ * Plans starting stopped load balancers earlier than usual, because DTR needs them to reach UCP for logins.
+ * Unlike the normal steps, these steps do not wait for the backend servers to be up.
+ */
 export function planBalancerStart(context: Context, hosts: readonly HostName[]): readonly Step[] {
   const { topology, after } = context
   const spec = topology.loadBalancer
@@ -140,7 +152,8 @@ function configureBalancerStep(
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
   const up = runtime ? [serversInStateCheck(runtime, host, awaitedPools, 'up')] : []
-  // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
+  // If DTR cannot reach UCP because this load balancer is stopped, an earlier step starts the load balancer.
+  // Its health checks then mark the servers as up without any help from this step.
   const startsEarlier =
     isUcpBalancerUnreachable(context.topology, context.facts) &&
     listBalancersThatOnlyNeedStart(context.topology, context.facts).includes(host)
@@ -175,7 +188,10 @@ function configureBalancerStep(
   }
 }
 
-/** If only former servers get clients, re-enables the drained ones before the new configuration drops the former. */
+/**
+ * The new configuration drops the servers that the playbook no longer lists. If those servers currently get all of a pool's
+ * clients, the pool would be left without a working server. So these operations first re-enable the pool's drained servers.
+ */
 function undrainBeforeFormerServersLeaveOps(
   runtime: RuntimeApi,
   { topology, facts }: Context,

@@ -58,11 +58,12 @@ function renderUpstream(
   { name, bind, port, servers, isSticky }: Pool,
   drainedHosts: readonly HostName[],
 ): string {
-  // max_fails=0 stops NGINX from marking a pool's only server as failed, which would leave clients with no server.
-  // NGINX normally spares a lone server by itself. But a pool with a DNS name also gets a dummy server
-  // (below), so NGINX sees two.
+  // If a pool has a single server, NGINX normally never marks it as failed, since clients would have nowhere else to go.
+  // But a pool with a DNS name also gets a dummy server (see below), so NGINX sees two servers.
+  // max_fails=0 keeps the real server from being marked as failed in that case.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
-  // Two attempts in vain take a dead server out within ten seconds. A pool's only server gets the time to outlast a stall.
+  // With a connect timeout of 4 s, two failed attempts take a dead server out of the pool within ten seconds.
+  // If the pool has a single server, the timeout is longer, so that clients survive a short stall of that server.
   const connectSeconds = servers.length === 1 ? 10 : 4
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${drainedHosts.includes(host) ? ' down' : ''}`

@@ -45,8 +45,8 @@ export interface RuntimeApi {
   /** Waits until the drained servers have no open sessions, for at most `seconds`. */
   waitUntilIdle(servers: readonly string[], seconds: number): Op
   /**
-   * Starts keeping new connections away from `servers` while they restart one by one.
-   * All clients go to the host `first` until one of the servers has finished its restart.
+   * Starts a background script that keeps new connections away from `servers` while they restart one by one.
+   * The script sends all clients to the host named by `first`, until one of the servers has finished its restart.
    */
   startSteering(servers: readonly string[], first: HostName, seconds: number): Op
   stopSteering(servers: readonly string[]): Op

@@ -19,8 +19,9 @@ export interface RenderedConfig extends ConfigText {
 }
 
 /**
- * @param down hosts to mark as down in the file; for NGINX, which cannot drain servers at run time
- * @param allPools the pools to use instead of the playbook's, while servers are changed one at a time
+ * Renders the configuration file of HAProxy or NGINX.
+ * @param down hosts to mark as down in the file. This is how NGINX drains a server, since it has no runtime API.
+ * @param allPools pools to use instead of those in the playbook, such as the intermediate state of a rolling change
  */
 export function renderBalancerConfig(
   topology: Topology,

@@ -27,13 +27,16 @@ export interface Restart {
 /** Load balancer operations to run before and after a server's restart. Stopped or unreachable balancers are skipped. */
 export interface BalancerOps {
   readonly takeOut: readonly Op[]
-  /** Operations that put the restarted server back into the load balancer, and drain servers that still have incompatible old settings. */
+  /**
+   * Operations that put the restarted server back into the load balancer.
+   * They also drain any other servers whose old settings are incompatible with the restarted server's new settings.
+   */
   readonly putBack: readonly Op[]
   /** Checks that the load balancer sends clients to the restarted server. */
   readonly inService: readonly Check[]
   /**
-   * Checks that the load balancer has loaded the temporary configuration written for this server's restart.
-   * They stop passing when the next server's restart replaces that configuration.
+   * Checks that the load balancer has loaded the temporary configuration that was written for this server's restart.
+   * These checks pass only until the next server is restarted, because that restart loads another configuration.
    */
   readonly leaves: readonly Check[]
 }

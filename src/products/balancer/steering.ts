@@ -12,9 +12,10 @@ export interface Steering {
 }
 
 /**
- * Keeps clients away from DTR replicas while DTR's installer restarts them one by one. Replicas that are already down are ignored.
- * @param first the replica that gets all clients at the start; ideally the last one to restart
- * @param withinSeconds time after which all replicas get clients again, even if runbook has died
+ * Builds operations that keep clients away from each DTR replica while DTR's installer restarts the replicas one by one.
+ * Replicas that are already down are ignored.
+ * @param first the replica that gets all clients at the start. Ideally, this is the replica that restarts last.
+ * @param withinSeconds time after which all replicas get clients again, even if runbook has crashed
  */
 export function steerDtrTraffic(
   topology: Topology,
@@ -25,7 +26,7 @@ export function steerDtrTraffic(
   const spec = topology.loadBalancer
   const runtime = spec && findRuntimeApi(spec)
   if (!runtime || spec.kind === 'external') return { begin: [], end: [] }
-  // A replica that has left the playbook may be gone from the balancer by the time the step runs.
+  // Skip replicas that the playbook no longer lists. They may be gone from the load balancer by the time these operations run.
   const isInPlaybook = (server: string): boolean =>
     topology.dtr?.replicas.some(({ host }) => server.endsWith(`/${host}`)) === true
   const steerable = spec.hosts

@@ -8,7 +8,10 @@ import { formatEndpoint } from './pools.ts'
 
 export const routeScript = embedScript('products/balancer/ucpRoute.sh')
 
-/** The reasons why a replica cannot check logins at UCP's balanced name. In messages, each text follows that name. */
+/**
+ * DTR verifies logins by calling UCP. These are the reasons why a DTR replica may fail to reach UCP through the load balancer.
+ * Each text completes a sentence that starts with the load balancer's DNS name, as in "ucp.example.com does not resolve".
+ */
 export const OBSTACLES = {
   unresolved: 'does not resolve',
   'hosts-file': "is in /etc/hosts, which DTR's containers do not read, and could not be confirmed in DNS",
@@ -41,7 +44,10 @@ export const routeFact: Fact<{ readonly open: boolean; readonly result: Obstacle
   },
 }
 
-/** The CA is a fact of its own, because it changes from one request to the next while managers have different CAs. */
+/**
+ * Reads the CA certificate that UCP serves through the load balancer. This is a separate query from `routeFact`, because the
+ * answer changes from one request to the next if the managers have different CAs.
+ */
 export const routeCaFact: Fact<{ readonly pem: string }> = {
   name: 'dtr.routeca',
   about: 'The CA of the UCP that answers at the balanced name, args {address}: null or {pem}. Not secret.',
@@ -54,7 +60,7 @@ export const routeCaFact: Fact<{ readonly pem: string }> = {
   },
 }
 
-/** Converts a host with an optional port to the form in which addresses of UCP are compared. */
+/** Normalizes a UCP address for comparison: 'UCP.example.com:443' becomes 'ucp.example.com'. */
 export function normalizeUcpAddress(address: string): string {
   return address.toLowerCase().replace(/:443$/, '')
 }
@@ -69,7 +75,7 @@ export function routeQuery(address: string, { host }: Pick<ReplicaSpec, 'host'>)
   return factQuery(routeFact, host, { address })
 }
 
-/** Returns a check for each replica that it can use UCP's balanced name; none if there is no such name. */
+/** Returns a check for each DTR replica that it can reach UCP through the load balancer. Empty if UCP has no load balancer. */
 export function listRouteOpenChecks(topology: Topology): readonly Check[] {
   const address = getUcpBalancerAddress(topology)
   if (address === undefined) return []
@@ -77,7 +83,7 @@ export function listRouteOpenChecks(topology: Topology): readonly Check[] {
   return replicas.map(replica => ({ ...routeQuery(address, replica), is: { open: true } }))
 }
 
-/** Returns the replicas that are known to be unable to use UCP's balanced name. */
+/** Returns the DTR replicas that are known to be unable to reach UCP through the load balancer, each with the reason. */
 export function listReplicasCutOffFromUcpBalancer(
   topology: Topology,
   facts: Facts,
@@ -90,12 +96,12 @@ export function listReplicasCutOffFromUcpBalancer(
   })
 }
 
-/** True if a replica finds nothing listening at UCP's balanced name. */
+/** True if at least one DTR replica cannot open a connection to the load balancer in front of UCP. */
 export function isUcpBalancerUnreachable(topology: Topology, facts: Facts): boolean {
   return listReplicasCutOffFromUcpBalancer(topology, facts).some(({ obstacle }) => obstacle === 'unreachable')
 }
 
-/** True for an obstacle that no step of a plan removes. */
+/** True if the load balancer's name is not known to be in DNS. runbook cannot fix that problem by itself. */
 export function isDnsObstacle(obstacle: Obstacle): boolean {
   return obstacle === 'unresolved' || obstacle === 'hosts-file'
 }
