@@ -4,7 +4,7 @@ import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { s3EndpointUrl } from '../storage/target.ts'
 import type { ClusterAddress } from '../../playbook/copy.ts'
 
-/** Returns the name or address in a URL or in `HOST:PORT`, in one spelling. */
+/** Extracts the host name or IP address from a URL or from `HOST:PORT`, and normalizes it for comparison. */
 export function toBareAddress(text: string): string {
   const authority = /^\w+:\/\/([^/]*)/.exec(text)?.[1] ?? text
   const [, bracketed, withPort] = /^\[(.*)\]|^([^:]*):\d+$/.exec(authority) ?? []
@@ -23,7 +23,10 @@ export function findStorageServer(storage: StorageSpec): string | undefined {
   return storage.kind === 'gcs' ? 'storage.googleapis.com' : undefined
 }
 
-/** Lists where a cluster answers and keeps its images. A jump host is no part of it. */
+/**
+ * Lists the addresses that belong to a cluster: its hosts, its image storage and its public names.
+ * SSH jump hosts do not count as part of the cluster.
+ */
 export function listClusterAddresses(topology: Topology): readonly ClusterAddress[] {
   const { hosts, storage, dtr, registry, loadBalancer: balancer } = topology
   const addresses: ClusterAddress[] = []
@@ -44,7 +47,9 @@ export function listClusterAddresses(topology: Topology): readonly ClusterAddres
   return addresses.filter((one, i) => i === addresses.findIndex(({ address }) => address === one.address))
 }
 
-/** Lists all that the containers of a copy may reach. */
+/**
+ * Lists the addresses that containers may still connect to in a test copy of a cluster, which firewall rules otherwise isolate.
+ */
 export function listAllowedAddresses(topology: Topology): readonly ClusterAddress[] {
   const exceptions = (topology.copy?.mayReach ?? []).map(toBareAddress)
   return [
@@ -53,7 +58,10 @@ export function listAllowedAddresses(topology: Topology): readonly ClusterAddres
   ]
 }
 
-/** Lists the original's addresses that a copy's hosts may not reach either. */
+/**
+ * Lists the addresses of the original cluster that are blocked for the hosts of a test copy, and not just for its containers.
+ * Object stores and the addresses in `copy.downloadsFrom` are not blocked for the hosts.
+ */
 export function listBarredAddresses({ copy, original }: Topology): readonly string[] {
   const downloads = (copy?.downloadsFrom ?? []).map(toBareAddress)
   const dedicated = original?.addresses.filter(one => !one.isObjectStore) ?? []

@@ -58,7 +58,7 @@ export const cutOffFact: Fact<boolean> = {
 export const listCutOffQueries = (topology: Topology) =>
   lockableHosts(topology).map(host => factQuery(cutOffFact, host))
 
-/** Lists the folders outside of Docker's into which a restore puts data. */
+/** Lists the host folders that a restore writes data to, apart from Docker's own data folder. */
 export function listDataFolders(topology: Topology): readonly string[] {
   const ofVolumes = listTrackedVolumes(topology)
     .map(({ name }) => name)

@@ -1,12 +1,16 @@
 import { embedScript } from '../../embed/script.ts'
 import { quote } from '../../plan/quote.ts'
 
-/** A part of the range for network tests [RFC 2544]. */
+/**
+ * Address prefix for testing the firewall rules that isolate a copy of a cluster. RFC 2544 reserves this range for network tests.
+ */
 const PROBE_NETWORK = '198.19.255'
 
 const CUT_OFF_FILE = '/var/lib/runbook/copy/cut-off.sh'
 export const END_CUT_OFF = `sh ${CUT_OFF_FILE} off`
-/** Exists for as long as a host is cut off. */
+/**
+ * Hosts in a test copy of a cluster are isolated by firewall rules. This systemd unit file exists as long as a host is isolated.
+ */
 export const CUT_OFF_UNIT = '/etc/systemd/system/runbook-cut-off.service'
 
 export const lookScript = embedScript('products/copy/look.sh')
