@@ -220,7 +220,10 @@ function checkHostNames({ path, names }: SuppliedCertificate, leaf: X509Certific
   return [createFinding('RB0216', [...path, 'cert'], message, help)]
 }
 
-/** Warns of the names in `ucp.sans` that UCP's certificate lacks. Only their clients fail, and no step can add them. */
+/**
+ * Warns if UCP's certificate does not cover a name in `ucp.sans`. This is not an error, because the problem affects just the
+ * clients that use that name, and runbook cannot add names to a certificate that the user supplies.
+ */
 function checkExtraUcpNames(
   { ucp }: Topology,
   supplied: SuppliedCertificate,

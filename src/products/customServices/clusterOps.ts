@@ -1,4 +1,7 @@
-/** The operations that start a service from cold, and that add and remove its members. Each may be repeated. */
+/**
+ * Operations for a clustered systemd service: starting it when all members are down, and adding and removing members.
+ * Each operation is safe to repeat.
+ */
 import { embedScript } from '../../embed/script.ts'
 import { fileTextFact } from '../../os/facts.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
@@ -16,10 +19,16 @@ export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
 export const getPositionPath = (service: string): string => `/run/runbook-position.${service}`
 const POSITION_FILE = getPositionPath('$name')
 
-/** After the arguments of `SHELL_FUNCTIONS`, each script takes one that describes the service to simulated hosts. */
+/**
+ * The first three arguments of each script come from `listServiceArgs`. The fourth describes the service, and is used only when
+ * runbook simulates the hosts. The comment on each script lists its remaining arguments.
+ */
 const SCRIPTS = {
   measure: embedScript('products/customServices/measure.sh', { POSITION_FILE, COMMAND_TIMEOUT_SECONDS }),
-  /** Arguments: `bootstrap`, this member's number, and what `measure` has noted on each member. Among equals the first wins. */
+  /**
+   * Runs the user's `bootstrap` command if this member has the most recent data. In a tie, the member listed first wins.
+   * Arguments: the `bootstrap` command, this member's number (from 1), and the result of the `measure` script on each member.
+   */
   found: `bootstrap=$1 own=$2 number=0 first=1 highest=-1; shift 2
 for position do
   number=$((number + 1))
@@ -29,14 +38,20 @@ done
 [ "$first" = "$own" ] && ! systemctl is-active --quiet $units || exit 0
 echo "this member of $name starts first"
 run "$bootstrap" </dev/null || fail "'bootstrap' of $name has failed"`,
-  /** Arguments: `members.add` or nothing, the word by which the service lists this member or '-', and a healthy member's address. */
+  /**
+   * Adds this member to the cluster, unless the service already lists it. Arguments: the user's `members.add` command or '', this
+   * member's name in the service's member list or '-' if it is not listed, and the address of a healthy member.
+   */
   add: `systemctl daemon-reload
 [ "$2" = - ] || exit 0
 [ -n "$1" ] || { stop_units; exit; }
 set_aside
 export PEER="$3"
 run "$1" </dev/null >/dev/null || fail "'members.add' of $name has failed"`,
-  /** Arguments: `members.remove`, and the word by which the service lists the member or '-'. */
+  /**
+   * Removes a member from the cluster. Arguments: the user's `members.remove` command, and the member's name in the service's
+   * member list, or '-' if it is no longer listed.
+   */
   remove: `[ "$2" != - ] || exit 0
 export MEMBER="$2"
 run "$1" </dev/null >/dev/null || fail "'members.remove' of $name has failed"`,
@@ -54,7 +69,7 @@ function buildClusterScriptOp(
   const simulatorArg = describeServiceForSimulator(service)
   const args = [...listServiceArgs(service, member), simulatorArg, ...scriptArgs]
   const command = scriptCommand(script, CLUSTER_SCRIPT_PREFIX + scriptName, args)
-  // A script may stop a member and then run a command, and each may take its time.
+  // Double the timeout, because a script may first stop the service and then run a user's command, and both can be slow.
   return { exec: { ...command, env: member.env }, on: member.host, timeoutSeconds: 2 * service.withinSeconds }
 }
 
@@ -62,7 +77,11 @@ function buildUnitStartOps({ units, withinSeconds }: CustomService, { host }: Se
   return units.map(unit => ({ ...buildStartOp(unit, withinSeconds), on: host }))
 }
 
-/** Positions are read only once all members are stopped, so the hosts choose the first member, and not the plan. */
+/**
+ * Builds the operations that start a clustered service whose members are all down.
+ * The member with the most recent data must start first. That can be measured only after the members have been stopped, so the
+ * hosts choose that member at run time, and the plan does not name it.
+ */
 export function buildColdStartOps(service: CustomService, members = service.members): readonly Op[] {
   const { name, withinSeconds } = service
   const positions = members.map(({ host }) => ({

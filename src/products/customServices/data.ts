@@ -1,4 +1,4 @@
-/** The data of a declared service: where it lies, and the scripts that save it and bring it back. */
+/** Shell scripts that back up and restore the data of the systemd services in the playbook's `services:` section. */
 import { embedScript } from '../../embed/script.ts'
 import { CLIENTS_NOT_KEPT_OUT } from '../../findings/customServices.ts'
 import { COUNT_FAILED } from '../../findings/volumes.ts'
@@ -9,10 +9,13 @@ import type { Topology } from '../../playbook/topology.ts'
 import { RUN_USER_COMMAND, WARN_OF_CHANGES } from '../backupSets/dataScripts.ts'
 import { hasCommand, listCustomServices, type CustomService, type ServiceMember } from './declared.ts'
 
-/** Folder with one file for each restored service. The file has the restore's id and its stage on this host. */
+/** Folder with one file for each restored service. The file holds the id of the restore, and how far it got on this host. */
 export const RESTORES_DIR = '/var/lib/runbook/restores'
 
-/** Exists while a restore keeps clients out, and has the commands that let them in. A reboot ends both. */
+/**
+ * Returns the path of a script that reopens a service's ports. The script exists while a restore blocks clients from those ports.
+ * A reboot both unblocks the ports and deletes the script.
+ */
 export const getClosedPortsPath = (service: string): string => `/run/runbook-closed.${service}`
 const CLOSED_FILE = getClosedPortsPath('$name')
 const OPEN_PORTS = `[ ! -e "${CLOSED_FILE}" ] || { sh "${CLOSED_FILE}" && rm "${CLOSED_FILE}"; } || exit`
@@ -47,7 +50,10 @@ const SCRIPTS = {
   look: `if [ -z "$folder" ] || is_filled; then echo filled; else echo empty; fi
 [ ! -e "${RESTORES_DIR}/$name" ] || cat "${RESTORES_DIR}/$name"
 [ ! -e "${CLOSED_FILE}" ] || echo closed`,
-  /** Argument: 'stop' or ''. tar ends with 1 if a file has changed meanwhile. */
+  /**
+   * Writes a tar archive of the data folder to stdout. Argument: 'stop' to stop the service during the copy, or ''.
+   * tar's exit code 1 is tolerated, because it just means that a file changed while it was read.
+   */
   copy: `${WARN_OF_CHANGES}
 [ -d "$folder" ] || fail "there is no folder $folder"
 if [ -n "$1" ]; then trap 'systemctl start $units >/dev/null 2>&1' EXIT; trap 'exit 1' HUP INT PIPE TERM; systemctl stop $units || exit; fi
@@ -56,7 +62,7 @@ files=$(find "$folder/" ! -type d -printf . | wc -c)
 tar --create --format=posix --sparse --xattrs --xattrs-include='*' --directory "$folder" . || [ $? = 1 ] || exit 2
 warn_of_changes "service $name" "$folder" "$began"
 echo "count $files" >&2`,
-  /** Arguments: a folder for the dump, `dump`, and `count` or ''. */
+  /** Writes a dump to stdout. Arguments: a temporary folder, the user's `dump` command, and the user's `count` command or ''. */
   dump: `umask 077; mkdir -p "$1" && scratch=$(mktemp -d "$1/dump.XXXXXX") || exit
 trap 'rm -rf "$scratch"' EXIT; trap 'exit 1' HUP INT PIPE TERM
 [ -z "$3" ] || count "$3"
@@ -72,16 +78,26 @@ note "$1" cleared`,
   open: OPEN_PORTS,
   /** Argument: `reset`. */
   reset: `run "$1" </dev/null >/dev/null || fail "'reset' of $name has failed"`,
-  /** Arguments: the restore's id, the fetched file, `load` or '' for an archive, and 'live' or ''. tar maps owners by their names. */
+  /**
+   * Restores the data from a downloaded file. When tar extracts an archive, it sets file owners by name, not by numeric id.
+   * Arguments: the id of the restore, the file, the user's `load` command or '' if the file is a tar archive, and 'live' to load
+   * into the running service or '' otherwise.
+   */
   load: `[ -z "$folder" ] || [ -n "$4" ] || set_aside
 export DUMP="$2"
 if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "'load' of $name has failed"
 else mkdir -p "$folder" && tar --extract --file "$2" --directory "$folder" --same-permissions --xattrs --xattrs-include='*' || exit; fi
 sync; note "$1" loaded && rm -f "$2"`,
-  /** Waits only until the units are starting, since a unit may not count as started before other members run. */
+  /**
+   * Starts the systemd units without waiting for them to be fully started, since a unit may not finish starting until the other
+   * members of the cluster are running.
+   */
   start: `systemctl reset-failed $units 2>/dev/null; systemctl start --no-block $units || exit
 for _ in $(seq 20); do systemctl is-active $units | grep -qx inactive || break; sleep 0.5; done`,
-  /** Arguments: `count`, and the backup's number. A busy service changes between count and dump, so only a loss of half fails. */
+  /**
+   * Compares the restored row count with the backup's. Arguments: the user's `count` command, and the count in the backup.
+   * A busy service changes between counting and dumping, so this fails only if more than half of the rows are missing.
+   */
   count: `count "$1"
 [ $((rows * 2)) -ge "$2" ] || fail "'count' of $name says $rows after the load, and the backup had $2"
 echo "$name: 'count' says $rows; the backup had $2"`,
@@ -92,7 +108,7 @@ note "$1" done`,
 
 export const DATA_SCRIPT_PREFIX = 'runbook-service-data-'
 
-/** Lists the arguments that `SHELL_FUNCTIONS` takes. */
+/** Returns the first three arguments of every service script: the service's name, its data folder and its systemd units. */
 export function listServiceArgs(service: CustomService, member: ServiceMember): readonly string[] {
   return [service.name, getDataFolder(member) ?? '', service.units.join(' ')]
 }

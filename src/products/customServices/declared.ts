@@ -1,4 +1,6 @@
-/** Evaluates the playbook's `services:`, and those of its step files, for each member's host. */
+/**
+ * Evaluates the expressions in the `services:` sections of the playbook and of included files, once for each host of a service.
+ */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { cacheByPair } from '../../plan/cached.ts'
 import { mapValues } from '../../plan/collections.ts'
@@ -16,7 +18,10 @@ import type { Scope } from '../../steps/language/scope.ts'
 import { createUncheckedPipesError, withStopAtFirstError } from '../../steps/language/stopAtFirstError.ts'
 import { type Machine, nameServiceRole } from '../../plan/machine.ts'
 
-/** These stop at their first error. The others only read, and keep the shell's usual meaning. */
+/**
+ * These user commands change something, so they are run in a mode that stops at the first error.
+ * The other commands are read-only, and are run with the shell's default error handling.
+ */
 const STRICT_COMMANDS: ReadonlySet<string> = new Set<ServiceCommand>([
   'handOver',
   'bootstrap',
@@ -29,7 +34,10 @@ const STRICT_COMMANDS: ReadonlySet<string> = new Set<ServiceCommand>([
   'data.trial',
 ])
 
-/** `commands` has the scripts as they run. `withoutStrictness` gives them as they were written. */
+/**
+ * One host of a service, with the user's commands evaluated for that host.
+ * Some commands are rewritten to stop at the first error. `withoutStrictness` returns such a command as the user wrote it.
+ */
 export interface ServiceMember extends Pick<CustomServiceSpec, 'commands'> {
   readonly host: HostName
   readonly address: string
@@ -41,9 +49,12 @@ export interface CustomService extends Omit<CustomServiceSpec, 'hosts' | 'comman
   /** Number of members that must be healthy. */
   readonly needed: number
   readonly members: readonly ServiceMember[]
-  /** The playbook's hosts that are no members, among which a former member may be. Their commands have the first member's variables. */
+  /**
+   * The hosts in the playbook that are not members of this service, but might have been members earlier.
+   * The commands for these hosts are evaluated with the variables of the first member.
+   */
   readonly otherHosts: readonly ServiceMember[]
-  /** The machines outside the playbook on which the service is seen to run. No plan can ask them. */
+  /** Machines that were removed from the playbook, but are seen to still run the service. A plan cannot query those machines. */
   readonly outsiders?: readonly Machine[]
 }
 
@@ -54,7 +65,7 @@ export function hasCommand({ members }: CustomService, key: ServiceCommand): boo
 interface DeclaredServices {
   readonly services: readonly CustomService[]
   readonly findings: readonly Finding[]
-  /** The services whose members depend on facts, and which are therefore left out. */
+  /** Services that are missing from `services`, because their members cannot be determined without querying the hosts. */
   readonly unguarded?: readonly CustomServiceSpec[]
 }
 
@@ -72,7 +83,9 @@ const withOutsiders = cacheByPair((services: readonly CustomService[], machines:
   })),
 )
 
-/** Evaluates the declared services. A service with a wrong expression is left out, and has a finding. */
+/**
+ * Evaluates the playbook's `services:` section. A service with an invalid expression is left out, and is reported in `findings`.
+ */
 export function readDeclaredServices(topology: Topology): DeclaredServices {
   const { services: specs, vars = {}, hostVars = {} } = topology
   if (!specs) return { services: [], findings: [] }
@@ -110,7 +123,10 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
   })
 }
 
-/** Creates a function that returns the variables on each member's host. It returns undefined if they depend on facts. */
+/**
+ * Creates a function that takes a service and returns the playbook variables for each of the service's hosts.
+ * That function returns undefined if the variables cannot be determined without querying the hosts.
+ */
 function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
   const hostScopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
   const scopesByFile = new Map<string, ReadonlyMap<HostName, Scope>>()
@@ -127,7 +143,7 @@ function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
         scopesByFile.set(path.join(), new Map([...scopes, ...(scopesByFile.get(path.join()) ?? [])])),
     })
   } catch (error) {
-    // The validation of the steps reports this error, and those that `reportError` gets.
+    // Errors in steps are ignored here and in `reportError` above, because the validation of the steps reports them.
     if (!(error instanceof StepError)) throw error
   }
   return (spec: CustomServiceSpec): readonly Scope[] | undefined => {
@@ -142,7 +158,10 @@ function createScopeFinder(topology: Topology, language: ExpressionLanguage) {
   }
 }
 
-/** Returns the path of the step whose file declares the service, by dropping `services.NAME`. */
+/**
+ * For a service that is declared in an included file, returns the YAML path of the step that includes the file.
+ * That is the service's own path without the final `services.NAME`.
+ */
 const getIncludingStepPath = ({ path }: CustomServiceSpec) => path.slice(0, -2)
 
 const isFromStepFile = ({ path }: CustomServiceSpec): boolean => path[0] === 'steps'
@@ -168,7 +187,10 @@ function evaluateMember(
   }
 }
 
-/** A command that cannot be evaluated for a host without the service's settings is no error. That host then has none. */
+/**
+ * Evaluates a service's commands for the hosts that are not members, in case they were members earlier.
+ * Such a host may lack settings that the commands refer to. That is not an error; the host just gets no commands.
+ */
 function evaluateOtherHosts(
   spec: CustomServiceSpec,
   scopes: readonly Scope[],
@@ -188,7 +210,7 @@ function evaluateOtherHosts(
   })
 }
 
-/** Groups the members into one service, or with `needs: each` into one service for each member. */
+/** Returns one service that contains all members. With `needs: each`, returns a separate one-member service for each member. */
 function groupMembers(
   spec: CustomServiceSpec,
   members: readonly ServiceMember[],

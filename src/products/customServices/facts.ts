@@ -1,4 +1,7 @@
-/** Runs the read-only commands of a declared service. Only exit codes are kept, since the output may hold secrets. */
+/**
+ * Runs the read-only commands that the user defines for a service, such as its health check.
+ * Their output may contain secrets, so the results keep the exit code but not the output.
+ */
 import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, noMasking, requireStringArg } from '../../os/text.ts'
@@ -30,7 +33,10 @@ const TIMEOUT_EXIT_CODES = [124, 137]
 const CANNOT_RUN_EXIT_CODES = [126, 127]
 const NOT_FOUND = /^sh: (?:(?:line )?\d+: )?([\w./+-]{1,80}): (?:command )?not found$/m
 const SYNTAX_ERROR = /^sh: .*syntax error/im
-/** Matches a usage text. Some programs end with 0 after an unknown subcommand, as `etcdctl endpoint helth` does. */
+/**
+ * Matches a program's usage message. The exit code is not enough to detect a mistyped command, because some programs exit with 0
+ * after an unknown subcommand. An example is `etcdctl endpoint helth`.
+ */
 const USAGE = /^\s*usage:|\b(?:unknown|unrecognized|invalid) (?:sub)?(?:command|flag|option)\b/im
 const TIMEOUT_REASON = `did not end within ${COMMAND_TIMEOUT_SECONDS} s`
 
@@ -75,7 +81,7 @@ export function wrapUserCommandInProbeScript(queryArgs: Json | undefined): Comma
   }
 }
 
-/** Lists the commands that were run for these answers, for the plan to show. */
+/** Lists the user-defined commands that were run on the hosts during planning, so that the plan can show them. */
 export function listProbedUserCommands(
   facts: Facts,
 ): readonly { readonly host: HostName; readonly command: Command }[] {
@@ -86,7 +92,7 @@ export function listProbedUserCommands(
   })
 }
 
-/** Describes a member's health, in words that follow the name of its service. */
+/** Describes a member's health as a phrase to put after the service's name, such as 'is stopped'. */
 export function describeHealth(health: Health | null | undefined): string {
   if (health === undefined) return 'could not be asked'
   if (health === null) return 'is not installed: its unit does not exist'
@@ -149,7 +155,7 @@ export const commandResultFact: Fact<CommandResult> = {
 
 export function describeServiceForSimulator(service: CustomService): string {
   const { needed, units, members } = service
-  // A service with `members.add` also has `members.remove`.
+  // A service that has `members.add` must also have `members.remove`, so there is no need to list both commands.
   const addOrElseRemove = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
   const declaredCommands = (['bootstrap', addOrElseRemove] as const).filter(key => hasCommand(service, key))
   const cluster = { needed, units, addresses: members.map(({ address }) => address) }
@@ -160,7 +166,10 @@ const getArgsByCommand = cacheByPair(
   (_: CustomService, __: ServiceMember) => new Map<ServiceCommand, ReturnType<typeof buildProbeScriptArgs>>(),
 )
 
-/** Cached, because planning looks up each answer thousands of times, and `factKey` is quick only for arguments that it has seen. */
+/**
+ * Returns the query arguments for running one of a service's commands. The object is cached, because planning looks up each query
+ * thousands of times, and a lookup is fast only if it is given the same arguments object again.
+ */
 export function getUserCommandArgs(service: CustomService, member: ServiceMember, name: ServiceCommand) {
   const argsByCommand = getArgsByCommand(service, member)
   return argsByCommand.getOrInsertComputed(name, () => buildProbeScriptArgs(service, member, name))
@@ -196,7 +205,7 @@ export function buildServesCheck(service: CustomService, member: ServiceMember):
   return { ...commandResultQuery(service, member, 'client.read'), is: { passes: true } }
 }
 
-/** Builds a check that passes on a follower, and on the leader if a client is served there. */
+/** Builds a check that the leader can serve a client's read. On a member that is not the leader, the check always passes. */
 export function buildLeaderServesCheck(service: CustomService, member: ServiceMember): Check {
   const args = getUserCommandArgs(service, member, 'client.read')
   const passUnlessLeader = `(${member.commands.leader ?? ''}\n) >/dev/null 2>&1 || exit 0`

@@ -9,7 +9,10 @@ export const HAND_OVER_SCRIPT_NAME = 'runbook-service-hand-over'
 
 const HAND_OVER_SCRIPT = embedScript('products/customServices/handOver.sh', { COMMAND_TIMEOUT_SECONDS })
 
-/** Builds the op that hands the leadership over. The host checks whether it leads, since that may change during a run. */
+/**
+ * Builds the operation that runs the user's `handOver` command, which moves the leadership to another member.
+ * The leader may change after planning, so the script itself checks whether its host is the leader.
+ */
 export function buildHandOverOps(service: CustomService, { commands, env }: ServiceMember): readonly Op[] {
   const { handOver, leader } = commands
   if (handOver === undefined || leader === undefined || service.members.length < 2) return []
@@ -20,7 +23,7 @@ export function buildHandOverOps(service: CustomService, { commands, env }: Serv
   return [{ exec, timeoutSeconds: withinSeconds + 3 * COMMAND_TIMEOUT_SECONDS }]
 }
 
-/** Returns the user's command in an operation that hands over, and undefined for any other operation. */
+/** Extracts the user's `handOver` command from an operation built by `buildHandOverOps`. Undefined for any other operation. */
 export function readHandOverCommand(op: Op): Command | undefined {
   const [, , , scriptName, command = ''] = 'exec' in op ? op.exec.argv : []
   if (scriptName !== HAND_OVER_SCRIPT_NAME || typeof command !== 'string') return undefined

@@ -1,4 +1,7 @@
-/** The identity of a member's cluster, as it is now and as the last `apply` noted it. Only a digest of the command's output is kept. */
+/**
+ * Finds out which cluster a member of a service belongs to, by running the user's `identity` command.
+ * `runbook apply` saves that id on the host for later comparison. The id is a hash of the output; the output itself is not kept.
+ */
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
@@ -6,17 +9,20 @@ import type { Check, Command, Json, Op, Value } from '../../plan/step.ts'
 import { hasCommand, type CustomService, type ServiceMember } from './declared.ts'
 import { getUserCommandArgs, COMMAND_TIMEOUT_SECONDS } from './facts.ts'
 
-/** Folder with one file for each service. The file has the digest of the identity, and the time of the note. */
+/** Folder with one file for each service. The file holds the hash that identifies the cluster, and the time when it was saved. */
 export const NOTES_DIR = '/var/lib/runbook/services'
 export const IDENTITY_SCRIPT_NAME = 'runbook-service-identity'
 export const RECORD_CLUSTER_ID_SCRIPT_NAME = 'runbook-service-note'
 
-/** Stands for the id of a member that has no data. */
+/** Placeholder for the cluster id if the `identity` command prints nothing, which means that the member has no data. */
 export const ID_OF_EMPTY_MEMBER = 'none'
-/** Stands for the id of a member on which the command has failed. */
+/** Placeholder for the cluster id if the user's `identity` command fails. */
 export const UNKNOWN_ID = 'untold'
 
-/** Sets `id` from the command $1. $2 names the service, and $3 describes it to simulated hosts. */
+/**
+ * Shell code that runs the user's `identity` command ($1) and sets `id` to a hash of its output.
+ * $2 is the name of the service. $3 describes the service, and is used only when runbook simulates the hosts.
+ */
 const READ_ID = `note="${NOTES_DIR}/$2"
 if ! printed=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null 2>/dev/null); then id=${UNKNOWN_ID}
 elif [ -z "$printed" ]; then id=${ID_OF_EMPTY_MEMBER}
@@ -87,12 +93,12 @@ export function identityQuery(service: CustomService, member: ServiceMember) {
   return factQuery(identityFact, member.host, getUserCommandArgs(service, member, 'identity'))
 }
 
-/** Lists the check that a member can tell its cluster, if the service has `identity`. */
+/** Returns a check that the user's `identity` command prints a cluster id on this member. Empty if there is no such command. */
 export function listHasIdChecks(service: CustomService, member: ServiceMember): readonly Check[] {
   return hasCommand(service, 'identity') ? [{ ...identityQuery(service, member), is: { hasId: true } }] : []
 }
 
-/** Returns the id that a member has when the value is used. */
+/** Returns a placeholder for the member's cluster id. The id is read from the host when the step runs. */
 export function readIdAtRunTime(service: CustomService, member: ServiceMember): Value {
   return { fact: identityQuery(service, member), pick: 'id' }
 }

@@ -1,4 +1,4 @@
-/** The service's own list of its members. */
+/** Asks a clustered service which members it has, by running the user's `members.list` command. */
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
@@ -27,7 +27,10 @@ export const rosterFact: Fact<Roster> = {
   },
 }
 
-/** Asks `peer` for the list. @param sought the words by which it may name one member */
+/**
+ * Builds the query that reads the service's member list on the host `peer`.
+ * @param sought the names under which one particular member may be listed, such as its host name and its address
+ */
 export function rosterQuery(service: CustomService, peer: ServiceMember, sought: readonly string[] = []) {
   const args = getUserCommandArgs(service, peer, 'members.list')
   return factQuery(rosterFact, peer.host, { ...args, command: `exec 2>/dev/null; ${args.command}`, sought })

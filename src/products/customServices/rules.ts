@@ -21,7 +21,7 @@ export function checkCustomServices(topology: Topology): readonly Finding[] {
 const SYSTEM_FOLDER =
   /^\/(bin|boot|dev|etc|home|lib|opt|proc|root|run|sbin|srv|sys|tmp|(usr|var)(\/(bin|lib|local|log|share))?)$/
 
-/** The keys of `data` that choose how it is backed up, each with the keys that may stand beside it. */
+/** The backup methods that a service's `data:` section can choose, each with the other keys that are allowed with that method. */
 const OPTIONS_BY_METHOD = {
   copy: ['stop'],
   dump: ['load', 'folder', 'count', 'live', 'reset', 'trial'],
@@ -59,7 +59,7 @@ function checkData({ name, path, data, members }: CustomService): readonly Findi
   return refuse(`names '${unsafeFolder}', which a restore would empty`, help)
 }
 
-/** The commands that need another one. */
+/** Pairs of service commands. A service that defines the first command of a pair must also define the second. */
 const COMPANIONS: readonly (readonly [ServiceCommand, ServiceCommand])[] = [
   ['bootstrap', 'position'],
   ['position', 'bootstrap'],

@@ -1,5 +1,6 @@
-// The scripts of a trial restore of a service's dump. The commands of a real restore run on a member, but in namespaces of their
-// own: an empty folder lies over the data folder, all else is read-only, and they see no live process, socket or network.
+// Scripts that test whether a service's dump can be restored. They run the real restore commands on one of the service's hosts,
+// but in separate Linux namespaces. There, an empty folder is mounted over the data folder, all other files are read-only, and
+// the live processes, sockets and network are not visible.
 import { embedScript } from '../../embed/script.ts'
 import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
 import { COPY_HAS_LESS, COUNT_FAILED } from '../../findings/volumes.ts'
@@ -17,7 +18,10 @@ const LOAD_DUMP_AND_COUNT_ROWS = embedScript('products/customServices/loadAndCou
   COPY_HAS_LESS,
 })
 
-/** After the arguments of `SHELL_FUNCTIONS`, each takes the trial's folder. The dump is fetched to `tmp/dump` in there. */
+/**
+ * The first three arguments of each script come from `listServiceArgs`. The fourth is the working folder of the test restore.
+ * The dump is downloaded to `tmp/dump` inside that folder.
+ */
 const SCRIPTS = {
   /** Further argument: the dump's megabytes. */
   prepare: `${SHELL_FUNCTIONS}
@@ -27,7 +31,11 @@ rm -rf "$1" && (umask 077 && mkdir -p "$1/data") && mkdir -m 1777 "$1/tmp" || ex
 chown "$(stat -L -c %u:%g "$folder")" "$1/data" && chmod "$(stat -L -c %a "$folder")" "$1/data" || exit
 size=$(du -sm "$folder/" 2>/dev/null | cut -f 1)
 claims=$(claim "$1" "$2" "$size") && echo "$claims" | require_room 'the trial'`,
-  /** Takes the arguments of `LOAD_DUMP_AND_COUNT_ROWS`, whose end takes the server with it. A dump that does not load is a verdict. */
+  /**
+   * Runs `LOAD_DUMP_AND_COUNT_ROWS` in new namespaces, with the same arguments. When that script ends, the test server is killed
+   * too.
+   * If the dump does not load, this script reports a failed test in its output, but still exits with 0.
+   */
   try: `find "$4/data" -mindepth 1 -delete || exit
 ${AWAIT_TRIAL}
 unshare --mount --net --ipc --pid --fork --mount-proc sh -c "$LOAD_AND_COUNT" sh "$@" &
