@@ -1,12 +1,13 @@
-// Every message of Docker that a decision depends on. Docker's client gives only words, and they change between versions.
+// The Docker error messages that runbook needs to recognize. The docker CLI reports errors as plain text without error codes, and
+// the wording changes between versions.
 import { isProgramMissing } from '../os/text.ts'
 import type { Exit } from '../plan/exit.ts'
 
 interface Wording {
-  /** An extended regular expression, so that `grep -E` reads it too. */
+  /** A regular expression in POSIX extended syntax, so that shell scripts can use it with `grep -E` too. */
   readonly pattern: string
   readonly versions: string
-  /** The file of moby/moby, or of the named project, that has the words. */
+  /** The source file that contains the message. It is in moby/moby, unless the path starts with another project's name. */
   readonly source: string
 }
 
@@ -92,7 +93,7 @@ const WORDINGS = {
 
 type Meaning = keyof typeof WORDINGS
 
-/** Returns the pattern that matches a message in the words of every version. */
+/** Returns a regular expression that matches a Docker error message in the wording of any Docker version. */
 export function getMessagePattern(meaning: Meaning): RegExp {
   return new RegExp(WORDINGS[meaning].map(({ pattern }) => pattern).join('|'))
 }
@@ -101,13 +102,19 @@ export function hasMessage(meaning: Meaning, text: string): boolean {
   return getMessagePattern(meaning).test(text)
 }
 
-/** True if the object that a command asked for does not exist, or the host has no Docker. The API's status counts before any words. */
+/**
+ * True if a command failed because the container, volume or node does not exist, or because the host has no Docker.
+ * If the Engine API was called directly, the HTTP status decides, and the text of the error is ignored.
+ */
 export function isObjectMissing(meaning: 'noContainer' | 'noVolume' | 'noNode', exit: Exit): boolean {
   if (exit.httpStatus !== undefined) return exit.httpStatus === 404
   return isProgramMissing(exit, 'docker') || (exit.code !== 0 && hasMessage(meaning, exit.stderr))
 }
 
-/** True if the host is not a swarm manager or has no Docker. The API's status 503 does not tell: a locked manager gives it too. */
+/**
+ * True if the host is not a swarm manager or has no Docker.
+ * This checks the error text and not the HTTP status, because a locked manager returns the same status, 503.
+ */
 export function isNotSwarmManager(exit: Exit): boolean {
   return isProgramMissing(exit, 'docker') || hasMessage('notManager', exit.stderr)
 }

@@ -5,7 +5,7 @@ import { coversVersion, isVersionAtLeast } from '../../plan/version.ts'
 import type { DockerSpec } from '../../playbook/topology.ts'
 import { isDebianEnginePackage } from './debian.ts'
 
-/** The latest client whose reading of Compose files runbook knows. */
+/** docker CLI versions differ in how they parse Compose files. This is the newest version whose behaviour runbook knows. */
 export const LATEST_CLIENT = '29.5'
 
 export const clientFact: Fact<{ readonly version: string }> = {
@@ -24,12 +24,18 @@ export function clientQuery(host: HostName) {
   return factQuery(clientFact, host)
 }
 
-/** Returns the version of the client that comes with the playbook's engine. '29' stands for its latest release. */
+/**
+ * Returns the docker CLI version to expect, which is normally the playbook's engine version.
+ * If that is a prefix of `LATEST_CLIENT`, as '29' is of '29.5', the full version in `LATEST_CLIENT` is returned.
+ */
 export function assumeClient({ version }: DockerSpec): string {
   return coversVersion(version, LATEST_CLIENT) ? LATEST_CLIENT : version
 }
 
-/** True unless the playbook installs Debian's `docker.io`, which brings the client of its own version, or the engine is too old for jobs. */
+/**
+ * True if the hosts may have a newer docker CLI than the playbook's engine version.
+ * False for Debian's `docker.io`, which comes with a CLI of the same version, and for engines too old to run swarm jobs.
+ */
 export function mayHaveLaterClient({ version, install }: DockerSpec): boolean {
   return isVersionAtLeast(version, '20') && install?.packages.some(isDebianEnginePackage) !== true
 }

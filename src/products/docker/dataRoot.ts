@@ -11,8 +11,9 @@ export const ROOM_SCRIPT_NAME = 'runbook-docker-room'
 const PRINT_ROOM = "stat -f -c '%S %a %c %d %b %n'"
 
 /**
- * Prints the block size, the free blocks, all and free inodes, all blocks, and the folder: for the engine, its volumes, and for containerd, which from Engine 29
- * on also keeps the images and containers. A file system without a limit has 0 inodes.
+ * Script that prints the disk usage of Docker's data folder, of its volumes folder, and of containerd's data folder.
+ * From Engine 29 on, containerd's folder also holds the images and containers.
+ * Columns: block size, free blocks, total inodes, free inodes, total blocks, path. 0 total inodes means that there is no limit.
  */
 const ROOM_SCRIPT = `${SET_DATA_ROOT}
 store=$(sed -n "s/^root *= *[\\"']\\([^\\"']*\\).*/\\1/p" /etc/containerd/config.toml 2>/dev/null)
@@ -57,7 +58,7 @@ function parseFullestDisk({ code, stdout }: Exit): FreeSpace | undefined {
   return code === 0 ? (rooms.find(isFull) ?? rooms.toSorted((a, b) => a.freeMb - b.freeMb)[0]) : undefined
 }
 
-/** A file server that hangs must not hold up the other queries. */
+/** Prints the disk usage of a folder. It has a timeout, so that a hanging file server does not block the host's other queries. */
 const FOLDER_ROOM_SCRIPT = `case $1 in /*) ;; *)
 ${SET_DATA_ROOT}
 set -- "$root/$1" ;; esac

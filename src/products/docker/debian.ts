@@ -1,7 +1,7 @@
 // Debian's own package of Docker Engine, `docker.io`.
 import { embedScript } from '../../embed/script.ts'
 
-/** The engine of each release of Debian, the newest first [packages.debian.org/docker.io]. */
+/** The Docker Engine version that each Debian release ships, newest first. Source: packages.debian.org/docker.io */
 export const DEBIAN_ENGINES = [
   { release: '13', version: '26.1' },
   { release: '12', version: '20.10' },

@@ -13,7 +13,7 @@ const RUNS_INSTALLED_ENGINE = `systemctl is-active --quiet docker &&
   running=$(timeout 30 docker version --format '{{.Server.Version}}' 2>/dev/null) &&
   dockerd --version | grep -qF "version $running,"`
 
-/** Restarts Docker, unless its package has done that. */
+/** Restarts Docker after an upgrade, unless the running daemon already has the installed version. */
 export function buildRunInstalledEngineOp(): Op {
   return buildRestartOp('docker', 300, RUNS_INSTALLED_ENGINE)
 }

@@ -9,8 +9,9 @@ import type { Json } from '../../plan/step.ts'
  */
 
 /**
- * Shell code that exits unless `docker` talks to the standard socket. A wrapper script such as podman-docker may not, and
- * neither does any client while the engine is stopped (`STOPPED_ENGINE_GUARD`).
+ * Shell code that exits unless `docker` would connect to the standard socket, /var/run/docker.sock.
+ * If `docker` is a wrapper script, such as podman-docker, it may connect elsewhere.
+ * While the engine is stopped, `STOPPED_ENGINE_GUARD` points DOCKER_HOST away from the socket, so this code exits then too.
  */
 export const REQUIRE_STANDARD_SOCKET = `[ -z "$DOCKER_HOST" ] && [ -S /var/run/docker.sock ] && client=$(command -v docker) || exit 3
 read -r first <"$client"

@@ -12,7 +12,10 @@ export function engineQuery({ docker }: Pick<Topology, 'docker'>, host: HostName
   return factQuery(engineFact, host, { wanted: docker.version })
 }
 
-/** Returns an id, address or setting of the host's swarm node. The node's state is for the diagnosis to judge. */
+/**
+ * Returns an id, address or setting of the host's swarm node.
+ * The node's state is deliberately not available here, because interpreting it is the job of the code in src/diagnosis.
+ */
 export function getSwarmField<
   Name extends 'nodeId' | 'nodeAddr' | 'clusterId' | 'origin' | 'autolock' | 'error',
 >(facts: Facts, host: HostName, name: Name): Swarm[Name] | undefined {

@@ -13,7 +13,10 @@ export type Engine = {
   /** Version of the Docker daemon, or of the docker CLI while the daemon is stopped. */
   readonly version: string
   readonly running: boolean
-  /** True if the installed Docker Engine has the requested version, if no version was requested, or if only a start can tell. */
+  /**
+   * True if the installed Docker Engine has the requested version, or if no version was requested.
+   * Also true if the engine is stopped and its version cannot be found out without starting it.
+   */
   readonly asWanted: boolean
 }
 

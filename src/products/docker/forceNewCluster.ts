@@ -31,7 +31,10 @@ export const quorumRecoveryCommands = [
   },
 ] as const
 
-/** Marks the Raft snapshot as pending. Between the election and the snapshot, Docker's own answers do not show that. */
+/**
+ * After electing a leader, a quorum recovery must force a Raft snapshot. Docker does not show whether that is still to be done,
+ * so runbook leaves a marker with this name on the host until the snapshot is written.
+ */
 const SNAPSHOT_MARKER = 'raft-snapshot'
 
 export const FORCE_NEW_CLUSTER_SCRIPT = embedScript('products/docker/forceNewCluster.sh', {
@@ -150,12 +153,18 @@ export function buildLeaveSwarmOp(...flags: readonly '--force'[]): Op {
   return { exec: { argv: ['docker', 'swarm', 'leave', ...flags], deletes: SWARM_STATE }, timeoutSeconds: 120 }
 }
 
-/** Restarts an engine that has left its swarm, if it could not take part in another. */
+/**
+ * After leaving a swarm, Docker sometimes keeps its gossip port (7946) open, which breaks overlay networks in its next swarm.
+ * This operation restarts Docker in that case.
+ */
 export function buildFreeGossipPortOp(): Op {
   return execOp(['sh', '-c', FREE_GOSSIP_PORT_SCRIPT, 'runbook-docker-free-port'], 300)
 }
 
-/** Passes on a host that has left already, so that a step can be repeated. Docker refuses on a manager. */
+/**
+ * Builds an operation that makes a worker leave its swarm. It also succeeds if the host has already left, so it can be retried.
+ * It does not use `--force`, so Docker refuses if the host is a manager.
+ */
 export function buildLeaveLostSwarmOp(): Op {
   const argv = [
     'sh',

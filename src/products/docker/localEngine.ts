@@ -8,14 +8,15 @@ import { quote } from '../../plan/quote.ts'
  */
 export const LOCAL_ENGINE_ENV = { DOCKER_HOST: '', DOCKER_CONTEXT: 'default', DOCKER_TLS_VERIFY: '' }
 
-/** The version of a stopped engine that neither a client nor `dockerd` could tell. */
+/** Placeholder for the version of a stopped engine, if neither the docker CLI nor `dockerd --version` reports it. */
 export const UNKNOWN_VERSION = 'unknown'
 
 const HIDE_SOCKET = embedScript('products/docker/hideSocket.sh', { UNKNOWN_VERSION })
 
 /**
- * Guards all read-only commands. After `systemctl stop docker`, docker.socket still listens, and systemd would start the engine
- * at the first request [systemd.socket(5)].
+ * Shell code that keeps runbook's read-only commands from starting a stopped Docker Engine by accident.
+ * After `systemctl stop docker`, docker.socket still listens, and systemd would start the engine at the first request.
+ * Source: systemd.socket(5)
  */
 export const STOPPED_ENGINE_GUARD = `command -v docker >/dev/null || exit
 set -- $(\${rb_timeout:+$rb_timeout 5} systemctl is-active docker.socket docker.service)

@@ -10,7 +10,10 @@ import type { HostName, Value } from '../../plan/step.ts'
 
 export const READ_NODE_KEY_SCRIPT = embedScript('products/docker/readNodeKey.sh')
 
-/** The host's own key file with the operator's unlock key, or the two from a backup that was fetched into `folder`. */
+/**
+ * Where to get a manager's encrypted key file and its unlock key. Either the key file is on the host and the user supplies the
+ * unlock key, or both come from a backup that was downloaded to `folder`.
+ */
 type NodeKeySource = { readonly unlockKey: { readonly secret: string } } | { readonly folder: string }
 
 export const nodeKeyFact: Fact<{ readonly line: string }> = {
@@ -20,7 +23,7 @@ export const nodeKeyFact: Fact<{ readonly line: string }> = {
   secret: true,
   scope: 'host',
   timeoutSeconds: 600,
-  // A `--format bash` script cannot decrypt.
+  // The shell script that `--format bash` generates cannot decrypt the key file, so it gets a dummy value.
   picks: { line: 'cat >/dev/null; echo none' },
   probe(args) {
     const source = args as NodeKeySource
@@ -41,14 +44,20 @@ export const nodeKeyFact: Fact<{ readonly line: string }> = {
   },
 }
 
-/** Returns the input of a script that includes replaceNodeKey.sh. It is read when the step runs, and never stored. */
+/**
+ * Returns a placeholder for a manager's decrypted key file, in the format that replaceNodeKey.sh reads from stdin.
+ * The file is read and decrypted when the step runs, and is never stored in the plan.
+ */
 export function buildNodeKeyRef(host: HostName, source: NodeKeySource): Value {
   return { join: [{ fact: { fact: nodeKeyFact.name, host, args: source }, pick: 'line' }, '\n'] }
 }
 
 const SWARM_HEADER = /^(kek-version|raft-dek[a-z-]*): (.*)\n/gm
 
-/** Leaves out `kek-version`, because Docker encrypts the file again only if the swarm's version is the higher one. */
+/**
+ * Decrypts a manager's key file. The `kek-version` header is dropped, because Docker re-encrypts the file only if the swarm's key
+ * version is higher than the version in the file.
+ */
 function decryptNodeKey(file: string, unlockKey: Buffer): string {
   const headers = [...file.matchAll(SWARM_HEADER)].flatMap(([header, name, value = '']) => {
     if (name === 'kek-version') return []
@@ -64,8 +73,9 @@ const PROTOBUF_BYTES = { algorithmField: 2, fieldHeader: 2, nonce: 24 }
 const PROTOBUF_DATA_FIELD_TAG = 0x12
 
 /**
- * Turns swarmkit's protobuf message `MaybeEncryptedRecord` from a NaCl secretbox into its unencrypted form.
- * The secretbox has the fields algorithm (1), data (48 bytes) and nonce (24 bytes). FIPS mode uses another algorithm.
+ * Decrypts a Raft key, which swarmkit stores as the protobuf message `MaybeEncryptedRecord`, and returns an unencrypted message.
+ * The encrypted message has three fields: the algorithm (1, for NaCl secretbox), the data (48 bytes) and the nonce (24 bytes).
+ * FIPS mode uses another algorithm, which is not supported.
  */
 function decryptRaftKeyRecord(base64: string, unlockKey: Buffer): string {
   const encryptedRecord = Buffer.from(base64, 'base64')

@@ -8,14 +8,14 @@ import { buildAddPackageRepositoryOps } from './source.ts'
 
 type Install = NonNullable<Topology['docker']['install']>
 
-/** `install` is the first installation, and `intermediate` an upgrade on the way to the playbook's version. */
+/** Why Docker is being installed: for the first time, as an upgrade, or as an intermediate version in a multi-step upgrade. */
 type Purpose = 'install' | 'upgrade' | 'intermediate'
 
 const INSTALL_SCRIPT = embedScript('products/docker/installPackages.sh')
 
 export const INSTALL_SCRIPT_NAME = 'runbook-docker-packages'
 
-/** The packages that have the engine's version number. */
+/** Names of the packages that contain Docker Engine. The version of such a package is the version of the engine. */
 export const ENGINE_PACKAGES = [
   'docker',
   'docker.io',
@@ -96,12 +96,13 @@ function buildInstallOp(
         ? undefined
         : ['sh', '-c', DEBIAN_INSTALL_SCRIPT, DEBIAN_INSTALL_SCRIPT_NAME, debianPackage],
   })
-  // A pinned package is checked with the playbook.
+  // If the playbook pins the version of each Docker package, there is no version to choose here.
+  // The validation of the playbook has already compared the pinned versions with `docker.version`.
   const hasUnpinned = packages.some(name => ENGINE_PACKAGES.includes(name) || CLIENT_PACKAGES.includes(name))
   if (!hasUnpinned) return { exec: command, timeoutSeconds: INSTALL_TIMEOUT_SECONDS }
-  // An intermediate upgrade may go beyond its version.
+  // In a multi-step upgrade, an intermediate step may install a later version than the version that it asks for.
   const need = purpose === 'intermediate' ? 'preferred' : 'required'
-  // Packages spell suffixes such as `m1` and `-ee-25` in their own ways.
+  // Drop version suffixes such as `m1` and `-ee-25`, because package versions spell those suffixes differently.
   const numbers = version.replace(/[m-].*/, '')
   const withVersions = scriptCommand(VERSION_SCRIPT, VERSION_SCRIPT_NAME, [
     manager,

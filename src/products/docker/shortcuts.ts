@@ -9,7 +9,10 @@ import {
   requireStringField,
 } from './engineApi.ts'
 
-/** Engine API calls that replace slow `docker` commands. Each prints only the part of the output that runbook parses. */
+/**
+ * Faster replacements for `docker` commands, which call the Engine API directly.
+ * Each replacement imitates the command's output, but just the part that runbook parses.
+ */
 
 export function listContainersViaApi(namePrefix: string): Shortcut {
   return createEngineApiShortcut([containersPath(namePrefix)], containers =>
@@ -86,8 +89,8 @@ export const serviceNamesShortcut = createEngineApiShortcut(['/services'], servi
 )
 
 /**
- * Replaces `docker node ps`. Names only the tasks of UCP's services; the others get their service's id.
- * A wait that polls only this query keeps the CLI, because the API sends the whole specification of every task.
+ * Replaces `docker node ps`. Tasks of UCP's services are printed with the service's name, other tasks with the service's id.
+ * The API returns the whole specification of every task, so the CLI is still used if this is the only query being polled.
  */
 export function listTasksViaApi(nodeId: string): Shortcut {
   const paths = [

@@ -1,4 +1,5 @@
-// Adds the repository of `docker.install` to a host, in a way that leaves the host's package manager working.
+// Adds the package repository from the playbook's `docker.install` section to a host.
+// If the repository cannot be read, it is not left on the host, where it could break the package manager.
 import { embedScript } from '../../embed/script.ts'
 import { repositoryFolders } from '../../os/rpm.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
@@ -13,13 +14,19 @@ export const DNF_SOURCE_SCRIPT_NAME = 'runbook-docker-dnf-source'
 
 const APT_SOURCE_SCRIPT = embedScript('products/docker/addAptSource.sh')
 
-/** One repository that dnf or yum cannot read stops all their commands. zypper skips it. */
+/**
+ * Script that removes the newly added repository file $2 again if the package manager $1 cannot read its repositories.
+ * A single unreadable repository makes every dnf or yum command fail. zypper just skips such a repository, so it needs no test.
+ */
 const DNF_SOURCE_SCRIPT = `"$1" -q -y makecache && exit
 rm -f -- "$2"
 echo "docker.install.source was taken off this host again, because $1 cannot read all its repositories" >&2
 exit 1`
 
-/** A key in this folder counts only for the sources that name it in `signed-by`. */
+/**
+ * Path of the repository's signing key, without extension. apt trusts a key in this folder only for sources that name the key in
+ * `signed-by`.
+ */
 export const OWN_APT_KEY = '/etc/apt/keyrings/runbook-docker'
 
 export function buildAddPackageRepositoryOps(install: Install): readonly Op[] {

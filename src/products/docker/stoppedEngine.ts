@@ -11,7 +11,10 @@ export type StoppedEngineState = {
   readonly readable: boolean
   readonly member: boolean
   readonly manager: boolean
-  /** True if the manager's key file is encrypted. Without a leader, the engine does not tell. */
+  /**
+   * True if the swarm uses autolock. This is detected by checking whether the manager's key file is encrypted, because Docker
+   * does not report the setting while the swarm has no leader.
+   */
   readonly autolock?: true
   readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
   /** The managers that the node knew last, as ADDRESS:PORT. */

@@ -16,7 +16,10 @@ export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker')
   return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
-/** The id is read when the step runs. Unlike hostnames, node ids are unique (see moby's helpers.go). */
+/**
+ * Returns a placeholder for the host's swarm node id, which is read when the step runs.
+ * Unlike hostnames, node ids are unique within a swarm (see moby's helpers.go).
+ */
 export function buildNodeIdRef(host: HostName): Value {
   return { fact: swarmQuery(host), pick: 'nodeId' }
 }

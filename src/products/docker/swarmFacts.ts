@@ -33,7 +33,7 @@ export type Swarm = {
   readonly nodeAddr: string | null
   /** The swarm's cluster id. Null on workers, because only managers know it. */
   readonly clusterId: string | null
-  /** The id of the cluster's first swarm, if a restore has made this one in its place. */
+  /** If this swarm was created by a restore to replace a lost swarm: the cluster id of the original swarm. */
   readonly origin?: string
   readonly manager: boolean
   readonly worker: boolean
@@ -46,7 +46,7 @@ export type Swarm = {
   readonly error?: string | null
 }
 
-/** The label of a swarm that has `Swarm.origin`. */
+/** When a restore creates a new swarm, it saves the cluster id of the original swarm in this swarm label. */
 export const ORIGIN_LABEL = 'runbook.origin'
 
 const NOT_IN_SWARM: Swarm = {
@@ -134,7 +134,7 @@ const LIST_NODES = {
   argv: ['docker', 'node', 'ls', '--format', '{{json .}}'],
   shortcut: nodeListShortcut,
   wake: WAKE_ON_NODE_EVENT,
-  // Reachability and leadership come from Raft, and change without a node event.
+  // Docker sends no node event when a manager's reachability or leadership changes, since Raft decides those. So keep polling.
   isWakePartial: true,
 } as const
 
@@ -156,7 +156,7 @@ export const nodesSettledFact: Fact<boolean> = {
   probe: () => LIST_NODES,
   parse(exit) {
     const nodes = parseNodeList(exit)
-    // A failed join leaves a node without a hostname, whose state stays unknown.
+    // Ignore nodes that have no hostname and are listed by id. A failed join leaves such a node, and its state stays unknown.
     return nodes && nodes.every(({ id, hostname, state }) => state !== 'unknown' || hostname === id)
   },
 }
@@ -170,7 +170,8 @@ export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: nu
   scope: 'cluster',
   isSettled: (node, expected) =>
     node !== null && node.availability !== (getProperty(expected, 'availability') ?? node.availability),
-  // After an election, nodes are "unknown" until they register again, and a manager may have another's hostname [moby/moby#46167].
+  // The answer can be wrong for a few seconds after a leader election. Nodes are "unknown" until they register again, and a
+  // manager may be listed with another manager's hostname (moby/moby#46167).
   lags: true,
   probe: () => LIST_NODES,
   parse(exit, args) {
@@ -187,7 +188,10 @@ export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: nu
   },
 }
 
-/** The latest node list. One query per node reads the same output, so parsing it each time would take quadratic time. */
+/**
+ * Cache of the most recently parsed `docker node ls` output. There is one query for each node, and all of those queries get the
+ * same output. Parsing it for each query would take quadratic time.
+ */
 let lastParsed: { readonly stdout: string; readonly nodes: readonly Node[] | undefined } | undefined
 
 function parseNodeList(exit: Exit): readonly Node[] | null | undefined {

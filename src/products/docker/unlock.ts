@@ -45,7 +45,10 @@ export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
   return { ...command, argv, stdin: unlockKey }
 }
 
-/** Lets each command that reads no input unlock the swarm afterwards. */
+/**
+ * Wraps each command so that the swarm is unlocked after the command has run.
+ * The unlock key is passed on stdin, so commands that already use stdin are left unchanged.
+ */
 export function unlockAfterEachCommand(ops: readonly Op[], unlockKey: Value): readonly Op[] {
   return ops.map(op => {
     if (!('exec' in op)) return op
