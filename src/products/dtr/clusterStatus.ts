@@ -33,7 +33,10 @@ export type ClusterStatus = {
   readonly connected: boolean
   readonly issues: readonly string[]
   readonly whole: boolean
-  /** Set if no health report has a readable time. A report then counts as recent while its database server is connected. */
+  /**
+   * Set if none of the replicas' health reports has a readable timestamp.
+   * A replica's report then counts as recent as long as the replica's database server is connected.
+   */
   readonly undated?: true
 }
 
@@ -41,7 +44,8 @@ const TIME_BODY_AND_STATUS = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/
 
 /**
  * Parses DTR's cluster status. Returns `{code}` for an HTTP error and undefined for malformed output.
- * @param waivesReports true if the age of the health reports does not count, nor their wording if all are alike
+ * @param waivesReports true to ignore how old the replicas' health reports are. A report other than "OK" is then accepted too,
+ *   provided that all replicas report the same text.
  */
 export function parseClusterStatus(
   stdout: string,
@@ -151,8 +155,9 @@ function getReportAgeSeconds(clusterStatus: Json | undefined, replicaId: string,
 }
 
 /**
- * True for an issue that leaves all copies of all tables available, such as recent swapping. `critical` alone does not tell,
- * since it is also false for an unreachable replica. Source: https://rethinkdb.com/docs/system-issues/
+ * True if a RethinkDB issue leaves every copy of every table available, such as a warning about recent swapping.
+ * The issue's `critical` flag is not enough to decide that, because the flag is also false for an unreachable replica.
+ * Source: https://rethinkdb.com/docs/system-issues/
  */
 function isOnlyNotice(issue: Json): boolean {
   const noticeTypes = ['memory_error', 'outdated_index', 'log_write_error']

@@ -92,7 +92,10 @@ export interface BootstrapperContext {
   readonly ucp: UcpSpec
   readonly dtr: DtrSpec
   readonly manager: HostName
-  /** The host and port at which the installer reaches UCP, if not the manager's. After a `reconfigure`, DTR checks logins there. */
+  /**
+   * The host and port at which DTR's installer connects to UCP. Defaults to the address of `manager`.
+   * After the installer's `reconfigure` command, DTR keeps using this address to verify logins.
+   */
   readonly ucpAddress?: string
 }
 

@@ -27,7 +27,10 @@ export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
 
 const CURL_TIMED_OUT = 28
 
-/** Whether a login to DTR succeeds in time. It hangs while the manager that checks it is silent, which says nothing about the database. */
+/**
+ * Whether a login to DTR succeeds before the timeout. A login hangs if the UCP manager that verifies it does not respond, so a
+ * timeout does not mean that DTR's database is broken.
+ */
 export const loginWorksFact: Fact<{ readonly works: boolean }> = {
   name: 'dtr.loginWorks',
   subject: (_, host) => `the login to DTR on ${host}`,

@@ -11,7 +11,10 @@ import { adminQueryArgs, type DtrTopology } from './queries.ts'
 
 const FIND_DTR_STORAGE = embedScript('products/dtr/findStorage.sh')
 
-/** @param queryArgs the arguments of `queryMovedImages` */
+/**
+ * Describes DTR's current image storage as the source of a copy to new storage.
+ * @param queryArgs the arguments of a query built by `queryMovedImages`
+ */
 export function getDtrStorageToCopyImagesFrom(queryArgs: Json | undefined): CopySource {
   const [id, port] = [requireStringArg(queryArgs, 'id'), requireStringArg(queryArgs, 'port')]
   const findCurrentStorageScript = `id=${quote(id)} port=${quote(port)}\n${FIND_DTR_STORAGE}`

@@ -24,7 +24,7 @@ export interface DtrTopology {
   readonly dtr: DtrSpec
 }
 
-/** Returns the topology with its UCP and DTR settings; undefined if it has no UCP or no replicas. */
+/** Bundles the cluster description with its UCP and DTR sections. Returns undefined if it has no UCP or no DTR replicas. */
 export function asDtrTopology(topology: Topology): DtrTopology | undefined {
   const { ucp, dtr } = topology
   return ucp && dtr && dtr.replicas.length > 0 ? { topology, ucp, dtr } : undefined

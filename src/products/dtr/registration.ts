@@ -5,10 +5,17 @@ import { ucpConfigFact } from '../ucp/facts.ts'
 import type { DtrTopology } from './queries.ts'
 import { normalizeHostName } from './settings.ts'
 
-/** UCP's configuration has one `[[registries]]` block for each DTR. The script adds the outer brackets. */
+/**
+ * UCP's TOML configuration has one `[[registries]]` block for each DTR.
+ * This value has a single pair of brackets, because the script that reads the configuration adds the outer pair.
+ */
 export const REGISTRIES_SECTION = '[registries]'
 
-/** Source: docker/docs ee/ucp/admin/configure/ucp-configuration-file.md, "registries array". The API description spells the key `hostAddress`. */
+/**
+ * Whether DTR is listed as a registry in UCP's configuration.
+ * The key with DTR's address is `host_address`, but UCP's API description spells it `hostAddress`, so both are accepted.
+ * Source: docker/docs ee/ucp/admin/configure/ucp-configuration-file.md, "registries array".
+ */
 export const registrationFact: Fact<{ readonly registered: boolean }> = {
   name: 'dtr.registration',
   subject: () => "DTR's registration with UCP",
@@ -39,7 +46,7 @@ export function registrationQuery({ ucp, dtr }: DtrTopology, manager: HostName) 
   })
 }
 
-/** Asks the first manager only, because each query uses up one of the administrator's sessions. */
+/** Queries just the first manager, because each query logs in to UCP, and UCP limits the number of sessions per user. */
 export function listRegistrationQueries(dtrTopology: DtrTopology) {
   return dtrTopology.ucp.managers.slice(0, 1).map(manager => registrationQuery(dtrTopology, manager))
 }

@@ -83,8 +83,8 @@ function checkReplicaHosts({ ucp }: Topology, { replicas }: DtrSpec): readonly F
 
 function checkPortConflicts(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {
   const { ucp } = topology
-  // A DTR replica on a UCP manager is already an error (RB0315).
-  // So report port conflicts on managers only if the playbook has accepted that error.
+  // Placing a DTR replica on a UCP manager is already reported as error RB0315. So conflicts with a manager's ports are checked
+  // only if the playbook suppresses that error under `accept:`.
   const acceptsManagers = isAccepted(topology, 'RB0315')
   return replicas.flatMap(({ host, httpPort, httpsPort }, i) => {
     const ucpPorts =

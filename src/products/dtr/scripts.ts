@@ -94,11 +94,12 @@ names=$(docker volume ls --quiet) || exit
 for name in $(printf '%s\\n' "$names" | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$'); do docker volume rm "$name" >/dev/null || exit; done`
 
 /**
- * Starts the containers of DTR replica $1, the database first.
- * After a failed attachment to the overlay network, as on a drained node, the engine's next start of that container does not ask
- * the swarm for an address. It fails, or takes one of another replica if the host has the network (seen with Engine 20.10).
- * So that start is used up first, and undone if it succeeds. The engine may then still be removing the network, which
- * fails the database's first start.
+ * Starts the containers of DTR replica $1, the database first. It works around a problem seen with Engine 20.10:
+ * After a container has failed to attach to the overlay network, such as on a drained node, Docker does not ask the swarm for an
+ * IP address at the container's next start. That start fails or, if the network exists on the host, takes another replica's
+ * address.
+ * So the script first starts each affected container once, and stops it again if it did start.
+ * Docker may then still be removing the network, which makes the database's start fail, so that start is retried once.
  */
 export const startScript = `set -u
 names=$(docker ps --all --format '{{.Names}}') || exit 1
@@ -121,7 +122,10 @@ v=$(printf '%s\\n' "$volumes" | grep -E "^dtr-[a-z-]+-$1\\$")
 [ -z "$c" ] || docker rm --force $c >/dev/null || exit
 [ -z "$v" ] || docker volume rm --force $v >/dev/null`
 
-/** Restarts the containers of DTR replica $1 so that they remount their storage. The engine keeps a mount while any of them runs. */
+/**
+ * Restarts the containers of DTR replica $1 so that they remount their storage.
+ * All containers are stopped before any is started, because Docker keeps a volume mounted while any container uses it.
+ */
 export const restartScript = `names=$(docker ps --all --format '{{.Names}}') || exit
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 [ -n "$c" ] || { echo "runbook: no container of replica $1 is on this host" >&2; exit 3; }

@@ -2,7 +2,7 @@ import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { DtrTopology } from './queries.ts'
 
-/** Prints the pinned image of every swarm service. Runs on a manager. */
+/** Prints the image of every swarm service, including the digest if the service has one. Runs on a manager. */
 export const serviceImagesScript = `ids=$(docker service ls --quiet) || exit
 [ -z "$ids" ] || docker service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' $ids || exit
 echo end`
@@ -21,7 +21,7 @@ export const serviceImagesFact: Fact<readonly string[]> = {
     const registry = requireStringArg(args, 'registry')
     const registryPrefix = `${registry}/`
     const images = lines
-      // The host of a URL lacks the default port, which an image's name may have.
+      // An image name may spell out the default port, as in 'dtr.example.com:443/app', but `registry` never includes that port.
       .map(line => line.replace(`${registry}:443/`, registryPrefix))
       .filter(line => line.startsWith(registryPrefix))
       .flatMap(line => {

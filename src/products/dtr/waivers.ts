@@ -1,4 +1,7 @@
-/** The closed list of checks that an operator can waive. None is dropped: what real output supports takes its place. */
+/**
+ * The checks on DTR that a user may waive if they fail although DTR works. No other check can be waived.
+ * A waived check is not simply skipped: it is replaced by a weaker check that DTR's actual output can pass.
+ */
 import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import { matchesSubset } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
@@ -9,11 +12,11 @@ import { pingFact, replicaFact } from './facts.ts'
 
 export interface WaivableCheck {
   readonly name: string
-  /** Says what is unexpected, and what holds all the same. */
+  /** Text for the user that says what is unexpected about DTR's output, and what is known to work nevertheless. */
   readonly seen: string
-  /** True if the check is the whole purpose of its step, whose commands must therefore have succeeded. */
+  /** True if the step exists only to make this check pass. The check can then be waived only if the step's commands succeeded. */
   readonly needsCommandsDone?: true
-  /** Returns undefined for any other check. */
+  /** Returns the weaker checks to use in place of `check`, or undefined if this waiver does not apply to `check`. */
   readonly replace: (check: Check) => readonly Check[] | undefined
 }
 
@@ -65,7 +68,7 @@ const WAIVABLE_KINDS: readonly KindName[] = [
   'backup.dtr',
 ]
 
-/** All other steps keep their checks, and so does one that takes a member of a quorum down. */
+/** True if the user may waive checks of this step. A step that takes down a member of a quorum always keeps all its checks. */
 export function isWaivableStep({ kind, during }: Step): boolean {
   return WAIVABLE_KINDS.includes(kind) && during.length === 0
 }
