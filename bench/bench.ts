@@ -25,7 +25,7 @@ import { renderSection, type Section, writeSection } from './results.ts'
 import { benchSteps } from './steps.ts'
 import { benchVolumes } from './volumes.ts'
 
-const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--builds MAIN.cjs,…] [--profile]
+const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools runbook,ssh-batch] [--builds MAIN.cjs,…] [--once build-1] [--profile]
        npm run bench -- everyday [--tools runbook,mitogen] [--builds MAIN.cjs,…]
        npm run bench -- cluster [--only there,outage,pulled] [--tools runbook,script] [--builds MAIN.cjs,…]
        npm run bench -- look [--only lab,fleet] [--keep-lab] [--builds MAIN.cjs,…]
@@ -47,6 +47,7 @@ const { values, positionals } = parseArgs({
     only: { type: 'string' },
     tools: { type: 'string' },
     builds: { type: 'string' },
+    once: { type: 'string' },
     rounds: { type: 'string' },
     out: { type: 'string' },
     profile: { type: 'boolean', default: false },
@@ -98,7 +99,8 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
   const isFull = kind === 'full'
   // The limits leave time to take the hosts down. Rounds that are asked for have none.
   const limitSeconds = values.rounds === undefined ? (isFull ? 1200 : 165) : Infinity
-  return benchSteps(directory, { isFull, rounds, limitSeconds, only, tools, builds, profile: values.profile })
+  const [once, profile] = [values.once?.split(',') ?? [], values.profile]
+  return benchSteps(directory, { isFull, rounds, limitSeconds, only, tools, once, builds, profile })
 }
 
 async function run(): Promise<number> {

@@ -23,6 +23,9 @@ export function readVersion({ program }: Build): string {
   return execFileSync(process.execPath, [program, '--version'], { encoding: 'utf8' }).trim()
 }
 
+/** Says which version the id of another build stands for. */
+export const describeBuild = (build: Build): string => `${build.id} is runbook ${readVersion(build)}`
+
 /** Each build needs a cache folder of its own, or the builds would overwrite each other's compiled code. */
 export function nameCacheFolder(directory: string, program: string): string {
   return join(directory, `cache${program.replaceAll('/', '-')}`)

@@ -1,14 +1,16 @@
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
+import { changeArchive, downloadFromDebian13, offerPackages } from '../test/lab/archive.ts'
 import { type Lab, labDown, labUp } from '../test/lab/harness.ts'
 import { placeExample, type Site } from '../test/lab/shipped.ts'
-import { listBuilds } from './builds.ts'
+import { describeBuild, listBuilds } from './builds.ts'
 import { readHostCpuSeconds } from './look/look.ts'
 import { root, say } from './machine.ts'
+import { findMitogen } from './peers.ts'
 import type { Section } from './results.ts'
 import { measureCommand } from './runs.ts'
-import { MITOGEN_PLUGINS, prepareAnsible } from './tools.ts'
+import { prepareAnsible } from './tools.ts'
 
 const HOSTS = ['w1', 'w2', 'w3']
 const EXAMPLES = ['people', 'sshd', 'rotation']
@@ -92,7 +94,18 @@ interface Side {
   readonly idle: RegExp
 }
 
-function prepareMitogen(lab: Lab, play: object, directory: string): Side {
+/** Ansible needs Python, which the lab's hosts lack. These are its packages, and those that it depends on. */
+const PYTHON = `python3 python3-minimal libpython3-stdlib python3.13 python3.13-minimal libpython3.13-minimal libpython3.13-stdlib
+libexpat1 libffi8 libncursesw6 libreadline8t64 libsqlite3-0 media-types netbase readline-common tzdata`
+
+async function installPython({ hosts }: Lab): Promise<void> {
+  await offerPackages(hosts, downloadFromDebian13(PYTHON.split(/\s/)))
+  await Promise.all(hosts.map(host => changeArchive(host, '')))
+  await Promise.all(hosts.map(host => host.must('apt-get install -qy --no-install-recommends python3')))
+}
+
+async function prepareMitogen(lab: Lab, play: object, directory: string): Promise<Side> {
+  await installPython(lab)
   mkdirSync(directory)
   const apply = prepareAnsible('mitogen', play, lab.hosts, lab, directory)
   return {
@@ -115,13 +128,13 @@ export async function benchEveryday(
   { rounds, tools, builds }: EverydayOptions,
 ): Promise<Section> {
   const isMitogenWanted = tools?.includes('mitogen') !== false
-  if (isMitogenWanted && !existsSync(MITOGEN_PLUGINS))
-    say(`mitogen is left out: there is no ${MITOGEN_PLUGINS}`)
+  const mitogen = isMitogenWanted ? findMitogen() : undefined
+  if (isMitogenWanted && !mitogen) say('mitogen is left out: it is not installed')
+  const versions = [...(mitogen ? [mitogen.version] : []), ...listBuilds(builds).slice(1).map(describeBuild)]
   const seconds = new Map<string, number[]>()
   const invalid: string[] = []
   await labDown()
-  // Debian 12's Mitogen does not know the Python of Debian 13.
-  const lab = await labUp({ hosts: HOSTS, release: 'bookworm', images: false })
+  const lab = await labUp({ hosts: HOSTS, release: 'trixie', images: false })
   const site = await placeExample(lab, 'everyday/people.yml')
   const onAll = (script: string) => Promise.all(lab.hosts.map(host => host.exec(script)))
   const sumHostCpuSeconds = (): number => readHostCpuSeconds(lab).reduce((sum, one) => sum + one)
@@ -135,8 +148,7 @@ export async function benchEveryday(
   })
   try {
     const play = describePlay(site, joinExamples(site))
-    if (isMitogenWanted && existsSync(MITOGEN_PLUGINS))
-      sides.push(prepareMitogen(lab, play, join(directory, 'ansible')))
+    if (mitogen) sides.push(await prepareMitogen(lab, play, join(directory, 'ansible')))
     await onAll(SAVE)
     const output = join(directory, 'output')
     for (let round = 0; round < rounds; round++)
@@ -166,6 +178,7 @@ export async function benchEveryday(
       values: seconds.get(`runbook ${phase}`) ?? [],
       beside: sides.slice(1).map(({ id }) => [id, seconds.get(`${id} ${phase}`) ?? []]),
     })),
+    ...(versions.length > 0 && { details: `${versions.join('; ')}.` }),
     invalid,
   }
 }

@@ -1,8 +1,6 @@
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { findProgram } from '../test/support/programs.ts'
 import { measureWithoutHosts } from './alone.ts'
-import { type Build, listBuilds, printBuildRatios } from './builds.ts'
+import { type Build, describeBuild, listBuilds, printBuildRatios } from './builds.ts'
 import { type BenchHosts, startHosts } from './hosts.ts'
 import { say } from './machine.ts'
 import { describePhases } from './phases.ts'
@@ -20,6 +18,8 @@ export interface StepsOptions {
   /** The ids of the workloads (`alone` for the figures without hosts) and of the tools. Undefined means the defaults. */
   readonly only: readonly string[] | undefined
   readonly tools: readonly string[] | undefined
+  /** The ids of further tools and builds that run in the first round only. */
+  readonly once: readonly string[]
   /** The main.cjs of other builds, which take turns with this one. */
   readonly builds: readonly string[]
   readonly profile: boolean
@@ -31,7 +31,14 @@ export async function benchSteps(directory: string, options: StepsOptions): Prom
   const builds = listBuilds(options.builds)
   const wanted = workloads.filter(({ id, isLong }) => only?.includes(id) ?? (isFull || !isLong))
   const others = builds.slice(1).map(({ id, program }) => createRunbookTool(id, program))
-  const chosen = [...tools.filter(tool => isChosen(tool, options)), ...others]
+  const installed = findInstalledTools(options)
+  const chosen = [...installed.keys(), ...others]
+  const versions = [...installed.values(), ...builds.slice(1).map(describeBuild)].filter(Boolean)
+  const singles = chosen.filter(tool => isRunOnce(tool, options)).map(({ id }) => id)
+  const details = [
+    versions.length > 0 && `${versions.join('; ')}.`,
+    singles.length > 0 && `These ran once: ${singles.join(', ')}.`,
+  ]
   const alone = only?.includes('alone') === false ? [] : await measureWithoutHosts(directory, options)
   const at = await startHosts(Math.max(1, ...wanted.map(({ hosts }) => hosts)), join(directory, 'hosts'))
   try {
@@ -41,6 +48,7 @@ export async function benchSteps(directory: string, options: StepsOptions): Prom
       heading: 'Steps',
       about: 'W1 to W6 are the time of `runbook apply` as a ratio to one OpenSSH script per host.',
       rows: [...wanted.flatMap(workload => buildRows(workload, runs, chosen, builds)), ...alone],
+      details: details.filter(Boolean).join(' '),
       invalid: runs.flatMap(run =>
         run.wrong === undefined ? [] : [`${run.workload}, ${run.tool}: ${run.wrong}`],
       ),
@@ -50,12 +58,21 @@ export async function benchSteps(directory: string, options: StepsOptions): Prom
   }
 }
 
-function isChosen({ id, needs }: Tool, { isFull, tools: named }: StepsOptions): boolean {
-  if (!(named?.includes(id) ?? (isFull || ['runbook', reference].includes(id)))) return false
-  if (needs === undefined || existsSync(needs) || findProgram(needs) !== undefined) return true
-  say(`${id} is left out: there is no ${needs}`)
-  return false
+/** Returns the wanted tools that this machine has, each with its version if it is no part of this repository. */
+function findInstalledTools({ isFull, tools: named }: StepsOptions): ReadonlyMap<Tool, string | undefined> {
+  const wanted = tools.filter(
+    ({ id }) => named?.includes(id) ?? (isFull || ['runbook', reference].includes(id)),
+  )
+  const installed = new Map<Tool, string | undefined>()
+  for (const tool of wanted) {
+    const version = tool.findVersion?.()
+    if (tool.findVersion && version === undefined) say(`${tool.id} is left out: it is not installed`)
+    else installed.set(tool, version)
+  }
+  return installed
 }
+
+const isRunOnce = (tool: Tool, { once }: StepsOptions): boolean => tool.isSlow ?? once.includes(tool.id)
 
 const ROUND_TRIPS_MS = [0, 50]
 
@@ -64,8 +81,13 @@ async function runRounds(
   chosen: readonly Tool[],
   at: BenchHosts,
   directory: string,
-  { rounds, limitSeconds }: StepsOptions,
+  options: StepsOptions,
 ): Promise<readonly Run[]> {
+  const { rounds, limitSeconds, only } = options
+  // No median hides the cold caches of a tool that runs once, so an untimed run fills them.
+  const warmUp = workloads.find(({ id }) => id === 'W4')
+  for (const tool of chosen)
+    if (warmUp && isRunOnce(tool, options)) await runOnce(warmUp, tool, at, directory)
   const runs: Run[] = []
   let lastRoundSeconds = 0
   for (let round = 0; round < rounds && process.uptime() + lastRoundSeconds < limitSeconds; round++) {
@@ -74,7 +96,8 @@ async function runRounds(
       say(`round ${round + 1}: a round trip takes ${(await at.setRoundTrip(roundTripMs)).toFixed(1)} ms`)
       for (const workload of wanted)
         for (const tool of chosen) {
-          if (tool.isSlow && (round > 0 || roundTripMs > 0 || workload.isLong)) continue
+          if (round > 0 && isRunOnce(tool, options)) continue
+          if (tool.isSlow && workload.isLong && only === undefined) continue
           const run = await runOnce(workload, tool, at, directory)
           runs.push({ workload: workload.id, tool: tool.id, roundTripMs, round, ...run })
           const costs = `${run.seconds.toFixed(2)} s, CPU ${run.cpuSeconds.toFixed(2)} s and ${run.hostCpuSeconds.toFixed(2)} s on hosts, ${run.largestMiB.toFixed(0)} MiB`

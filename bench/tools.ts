@@ -5,14 +5,15 @@ import { stringify } from 'yaml'
 import { nameCacheFolder } from './builds.ts'
 import type { BenchHost, BenchHosts } from './hosts.ts'
 import { bundle } from './machine.ts'
+import { findAnsibleVersion, findMitogen, findVersion } from './peers.ts'
 import { largeFile, type Task, type Workload } from './workloads.ts'
 
 export interface Tool {
   readonly id: string
-  /** Slow tools take minutes, so they run each short workload once. */
+  /** Slow tools take minutes, so they run in the first round only, and the long workloads only on request. */
   readonly isSlow?: true
-  /** A file, or a program on the PATH, without which the tool is left out. */
-  readonly needs?: string
+  /** For a tool that must be installed: returns its name and version, or undefined if it is missing. */
+  readonly findVersion?: () => string | undefined
   /** Writes the tool's input files into the folder and returns the command line for one run. */
   readonly command: (workload: Workload, at: BenchHosts, directory: string) => readonly string[]
 }
@@ -135,8 +136,6 @@ const bareSsh2: Tool = {
   },
 }
 
-export const MITOGEN_PLUGINS = '/usr/lib/python3/dist-packages/ansible_mitogen/plugins/strategy'
-
 type Logins = Pick<BenchHosts, 'keyPath' | 'knownHostsPath'>
 
 /** Writes the settings, inventory and play for Ansible, and returns its command line. */
@@ -149,6 +148,7 @@ export function prepareAnsible(
 ): readonly string[] {
   const sockets = join(directory, 'cp')
   mkdirSync(sockets, { recursive: true })
+  const mitogen = id === 'mitogen' ? findMitogen() : undefined
   const config = [
     '[defaults]',
     `inventory = ${join(directory, 'inventory')}`,
@@ -156,7 +156,7 @@ export function prepareAnsible(
     'retry_files_enabled = False',
     'nocows = True',
     'forks = 50',
-    ...(id === 'mitogen' ? [`strategy_plugins = ${MITOGEN_PLUGINS}`, 'strategy = mitogen_linear'] : []),
+    ...(mitogen ? [`strategy_plugins = ${mitogen.plugins}`, 'strategy = mitogen_linear'] : []),
     '[ssh_connection]',
     `ssh_args = -F ${sshConfig(at, directory)} -o ControlMaster=auto -o ControlPersist=60s`,
     `control_path_dir = ${sockets}`,
@@ -180,15 +180,15 @@ export function prepareAnsible(
     `HOME=${directory}`,
     'LC_ALL=C.UTF-8',
   ]
-  return ['env', ...environment, '/usr/bin/python3', '/usr/bin/ansible-playbook', book]
+  return ['env', ...environment, 'ansible-playbook', book]
 }
 
-/** Ansible as Debian packages it, tuned with pipelining and forks. */
+/** Ansible, tuned with pipelining and forks. */
 function createAnsibleTool(id: 'ansible' | 'mitogen'): Tool {
   return {
     id,
     isSlow: true,
-    needs: id === 'mitogen' ? MITOGEN_PLUGINS : '/usr/bin/ansible-playbook',
+    findVersion: id === 'mitogen' ? () => findMitogen()?.version : findAnsibleVersion,
     command(workload, at, directory) {
       const tasks = workload.tasks.map(task => {
         if (task.kind === 'directory')
@@ -213,7 +213,8 @@ function writeSource(task: Extract<Task, { mode: string }>, directory: string): 
 
 const spot: Tool = {
   id: 'spot',
-  needs: 'spot',
+  isSlow: true,
+  findVersion: () => findVersion('Spot', 'spot'),
   command(workload, at, directory) {
     // Spot's `copy` compares times, and so rewrites a file that is right. It takes a script of several lines for a file to upload.
     const toCommand = (task: Task): object => {
@@ -246,10 +247,15 @@ const spot: Tool = {
 const pyinfra: Tool = {
   id: 'pyinfra',
   isSlow: true,
-  needs: 'pyinfra',
+  findVersion: () => findVersion('pyinfra', 'pyinfra'),
   command(workload, at, directory) {
     const text = JSON.stringify
-    const login = { ssh_user: 'root', ssh_key: at.keyPath, ssh_known_hosts_file: at.knownHostsPath }
+    const login = {
+      ssh_user: 'root',
+      ssh_key: at.keyPath,
+      ssh_known_hosts_file: at.knownHostsPath,
+      ssh_config_file: '/dev/null',
+    }
     const hosts = hostsOf(workload, at).map(({ address }) => `(${text(address)}, ${text(login)})`)
     const toOperation = (task: Task): string => {
       if (task.kind === 'command') return `server.shell(commands=[${text(taskToShell(task))}])`
