@@ -22,8 +22,15 @@ const NO_INSTALL_SECTION_WARNING = String.raw`have no (installation config|\[Ins
  * Shell script that enables or disables a systemd unit.
  * It looks up the unit's real name first, because systemctl refuses an alias such as `sshd` on Debian.
  * It fails if asked to disable an alias that is a symlink in /etc/systemd/system, because disabling would delete that alias.
+ * `systemctl enable` reloads all unit files, three times for a unit with an init script. So it is skipped for an enabled service,
+ * unless the loaded file has changed or has been overridden in /etc.
  */
-const SET_BOOT_SCRIPT = `unit=$(systemctl show --property=Id "$2" | sed -n 's/^Id=//p')
+const SET_BOOT_SCRIPT = `shown=$(systemctl show --property=Id,UnitFileState,NeedDaemonReload,FragmentPath "$2")
+unit=$(echo "$shown" | sed -n 's/^Id=//p')
+shows() { case $shown in *"$1"*) ;; *) false ;; esac; }
+is_enabled() { shows 'UnitFileState=enabled' && ! shows 'UnitFileState=enabled-runtime'; }
+is_overridden() { [ -e "/etc/systemd/system/$unit" ] && ! shows "FragmentPath=/etc/systemd/system/$unit"; }
+case $1:$unit in enable:*.service) if is_enabled && shows NeedDaemonReload=no && ! is_overridden; then exit 0; fi ;; esac
 case $unit in '' | "$2" | "$2.service") exec systemctl "$1" "$2" ;; esac
 if [ "$1" = disable ] && [ -L "/etc/systemd/system/\${2%."\${unit##*.}"}.\${unit##*.}" ]; then
   echo "$2 is an alias of $unit, and disabling would remove the alias: write 'name: $unit' in the step" >&2

@@ -46,6 +46,24 @@ describe('a service', () => {
     )
   })
 
+  it.each([
+    ['chrony.service', 'enabled', 'no', false],
+    ['chrony.service', 'enabled', 'yes', true],
+    ['chrony.service', 'enabled-runtime', 'no', true],
+    ['chrony.service', 'disabled', 'no', true],
+    ['chrony.timer', 'enabled', 'no', true],
+  ])(
+    '%s that is %s, with NeedDaemonReload=%s, gets `systemctl enable`: %s',
+    (id, state, isStale, isEnabled) => {
+      const { run } = made(service('running', true, id))
+      const shown = `Id=${id}\nUnitFileState=${state}\nNeedDaemonReload=${isStale}`
+      const systemctl = `case $1 in show) echo '${shown}' ;; *) echo "systemctl $*" ;; esac`
+      const { stdout } = runWithStubs(run, { systemctl })
+      expect(stdout).toContain(`systemctl start ${id}`)
+      expect(stdout.includes(`systemctl enable ${id}`)).toBe(isEnabled)
+    },
+  )
+
   it('has the name of a unit', () => {
     expect(wrong(service('running', true, '--force'))).toMatchObject([
       expect.stringContaining('RB0907 steps.0.service.name'),
