@@ -26,7 +26,9 @@ for file in "$records/$name"/*; do
   if [ "$file" = "$own" ]; then mine=$lines; else others="$others
 $lines"; fi
 done
-user=$(getent passwd "$name") || [ $? = 2 ] || exit
+# `look` reads only the records. It has no time limit, so it must not ask a directory service.
+user=
+[ "$how" = look ] || user=$(getent passwd "$name") || [ $? = 2 ] || exit
 home=${user%:*}
 keys=${home##*:}/.ssh/authorized_keys
 # `has LINES LINE`

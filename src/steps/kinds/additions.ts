@@ -56,6 +56,7 @@ export const additionsFact: Fact<readonly Addition[]> = {
     'The SSH keys and groups that the playbook args {playbook} has added to users: [{name, item, comment}].',
   scope: 'host',
   volatile: true,
+  quick: true,
   probe: args => buildCommand('all', args),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
@@ -72,6 +73,7 @@ export const sharedAdditionsFact: Fact<'same' | 'other'> = {
   about:
     "Whether the playbook args {playbook} has recorded that it wants those of args {items} that another playbook has added to the user args {name}: 'same' or 'other'.",
   scope: 'host',
+  quick: true,
   probe: args => buildCommand('look', args),
   parse: parseComparisonScriptOutput,
   shellCheck: comparisonShellCheck,
