@@ -13,13 +13,16 @@ export type AnonymousData = ReturnType<typeof listAnonymousVolumesWithData>[numb
 const MOVE_DATA =
   'move the data into a named volume at that path first; `runbook explain RB1450` has the commands'
 
-/** @param effect a further sentence on what the plan does to the task */
+/**
+ * Warns that a service keeps data in an anonymous volume.
+ * @param effect a sentence to append, such as "This plan replaces that task"
+ */
 export function warnOfAnonymousData({ stack, service, path, host }: AnonymousData, effect?: string): Finding {
   const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${effect ? `. ${effect}` : ''}`
   return { ...createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA), severity: 'warning' }
 }
 
-/** A plan for stacks alone queries no worker. */
+/** Lists the queries that find anonymous volumes on the nodes. With `--only STACK`, the workers are not queried. */
 export function listAnonymousQueries(topology: Topology): readonly FactRef[] {
   const { stacks, only } = topology
   if (!stacks?.length) return []
@@ -28,7 +31,10 @@ export function listAnonymousQueries(topology: Topology): readonly FactRef[] {
     .map(host => anonymousQuery(topology, host))
 }
 
-/** @param restartedHost the host whose engine the plan restarts */
+/**
+ * Warns about each service that keeps data in an anonymous volume.
+ * @param restartedHost the host on which the plan restarts Docker; its warnings say that its tasks will restart
+ */
 export function checkAnonymousVolumes(
   topology: Topology,
   facts: Facts,

@@ -19,8 +19,8 @@ import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
 import { getEffects, listRemovedIds } from '../../products/stepEffects.ts'
 
 /**
- * These steps need a backup even without a `backup` section: switching DTR's storage can lose all tags, and a release may convert
- * a database.
+ * If a step of these kinds is irreversible, it requires a backup even if the playbook has no `backup` section.
+ * Switching DTR's storage can lose all image tags, and deploying a stack may convert a database's files.
  */
 const KINDS_THAT_ALWAYS_NEED_BACKUP = ['dtr.migrate', 'stack.deploy']
 
@@ -87,7 +87,9 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
   }
 }
 
-/** Turns a "backup required" error on simulated hosts into a warning, since only real hosts know of backups. */
+/**
+ * Downgrades a "backup required" error to a warning. This is for plans on simulated hosts, which know nothing of real backups.
+ */
 export function postponeBackupDemandToApply(finding: Finding, topology: Topology, facts: Facts): Finding {
   const demandsRecentBackup = topology.backup !== undefined && means(finding, 'backupRequired')
   if (finding.severity !== 'error' || !demandsRecentBackup) return finding
@@ -96,7 +98,10 @@ export function postponeBackupDemandToApply(finding: Finding, topology: Topology
   return { ...finding, severity: 'warning', message, help: 'run `runbook backup create FILE` before `apply`' }
 }
 
-/** Returns the name of the recent backup thanks to which the plan may run irreversible steps. */
+/**
+ * Irreversible steps require a recent backup.
+ * Returns the name of the backup that meets this requirement, if the plan relies on one.
+ */
 export function findBackupThatPlanReliesOn(
   topology: Topology,
   findings: readonly Finding[],
@@ -119,7 +124,10 @@ function listDeadMemberIds(topology: Topology, facts: Facts): readonly string[] 
   return [...deadNodes, ...deadReplicas].map(({ id }) => id)
 }
 
-/** True if a manager that the plan removes is down, so that a backup, which stops another one, would cost the quorum. */
+/**
+ * True if no backup is possible until the plan has removed a dead manager.
+ * A backup stops a manager, and with another manager already down, that can cost the swarm its quorum.
+ */
 function isBackupBlockedByDeadManager(topology: Topology, facts: Facts): boolean {
   const spec = getClusterSpec(topology)
   const managers = spec ? listSwarmNodes(spec, facts).filter(({ role }) => role === 'manager') : []
@@ -137,10 +145,10 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
   const deadIds = listDeadMemberIds(topology, facts)
   const needsBackup = (step: Step): boolean => {
     const { changes, removes, givesUp } = getEffects(step)
-    // Upgrades have their own backup check. runbook's backups contain neither configuration nor the data that a custom step
-    // deletes.
+    // Upgrades are checked for a backup elsewhere. Steps that delete configuration, and the user's own steps that delete data,
+    // need no backup, because runbook's backups would not contain what they delete.
     if (changes === 'version' || removes === 'configuration' || step.inferredRisk) return false
-    // Removing a dead member is a repair. A backup may be impossible until it is done.
+    // Removing a dead node or replica needs no backup. It is a repair, and a backup may be impossible until that repair is done.
     if (givesUp && listRemovedIds(step).every(id => deadIds.includes(id))) return false
     return (
       step.risk === 'irreversible' &&

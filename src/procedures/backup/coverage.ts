@@ -18,7 +18,10 @@ function reportVolume(volume: Volume): Finding {
   return createFinding('RB0526', getVolumePlaybookPath(volume), `no backup has volume ${name}`, help)
 }
 
-/** Looks only at which keys are written, because the interpreter for their values may not be loaded yet. */
+/**
+ * Reports the services under `services:` that do not say how their data is backed up. This looks at which keys are present and
+ * not at their values, because the code that interprets the values may not be loaded yet.
+ */
 function checkServices(topology: Topology): readonly Finding[] {
   const undecided = (topology.services ?? []).filter(
     ({ data }) => !data?.disposable && (data?.copy ?? data?.dump ?? data?.elsewhere) === undefined,
@@ -29,7 +32,10 @@ function checkServices(topology: Topology): readonly Finding[] {
   })
 }
 
-/** Without a swarm there is nothing else to back up, and `backup create` refuses such a registry. */
+/**
+ * Reports a registry whose images are in an object store and are not backed up. This applies only if the playbook also has a
+ * swarm. Otherwise the images are all there is to back up, and `runbook backup create` itself reports the error.
+ */
 function checkImagesBesideSwarm(topology: Topology): readonly Finding[] {
   const { registry, storage, backup } = topology
   const hasOwnImages = registry !== undefined && !registry.mirrorOf

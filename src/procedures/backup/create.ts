@@ -66,7 +66,9 @@ import { buildResticCommand, nameSnapshot } from '../../products/restic/commands
 import { buildVerifyBackupStep } from './verify.ts'
 
 export interface CreateBackupArgs {
-  /** The name of an earlier backup that was killed. Its files are removed from the spool. */
+  /**
+   * The name of an earlier backup whose run was killed. The files that it left in the hosts' temporary backup folder are deleted.
+   */
   readonly killedBackupName?: string | undefined
   readonly playbook: Value
 }
@@ -78,7 +80,7 @@ export function buildBackupSteps(
   after: readonly StepId[],
 ): readonly Step[] {
   const { ucp, dtrSource, openRegistry, swarmHost, spec } = backup
-  // Back up the data before the swarm, so that the swarm's archive records which nodes held that data.
+  // Back up the application data before the swarm, so that the swarm's archive records which nodes held that data.
   const steps = [buildBackUpConfigStep(backup, args), ...(backup.data ?? []).flatMap(data => data.steps)]
   if (swarmHost !== undefined) steps.push(buildBackUpSwarmStep(backup, swarmHost))
   if (ucp) steps.push(buildBackUpUcpStep(backup, ucp))
@@ -98,7 +100,10 @@ function buildUploadOp(backup: BackupContext, file: string, timeoutSeconds: numb
   return { keep: pathOnHost, as: pathInStore, store: backup.spec.store, timeoutSeconds }
 }
 
-/** Marks the archive after its upload, so that an interrupted upload is repeated. */
+/**
+ * Uploads an archive, then writes a marker file on the host.
+ * If the upload is interrupted, the marker is missing and the upload is repeated.
+ */
 function buildUploadArchiveOps(backup: BackupContext, part: PartName): readonly Op[] {
   const { set: manifest, folder } = backup
   const file = namePartFile(manifest, part)
@@ -186,12 +191,13 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
   const { topology, facts, manager, managers, folder, ucp } = backup
   const hasOtherManagers = managers.length > 1
   const isManager = buildHasQuorumCheck(host)
-  // Require a follower, since stopping the leader causes an election.
-  // Exempt a manager that the playbook names: it may lead for months.
+  // Require that this manager is not the leader, since stopping the leader causes an election. Skip that requirement if the
+  // playbook chose the manager, because it could remain the leader for months and block every backup.
   const asFollower = backup.spec.swarmHost === undefined && { leader: false }
   const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const recovered = [isManager, ...listPassingHealthChecks(topology, facts, host)]
-  // Stopping the only manager disconnects the workers. One that does not return is soon listed as down, which ends this wait too.
+  // Stopping the only manager disconnects the workers, so wait for them to reconnect.
+  // A worker that does not come back is soon listed as down, which also ends the wait.
   const awaitWorkers: Op = {
     await: [{ ...factQuery(nodesSettledFact, host), is: true }],
     withinSeconds: 300,
@@ -251,7 +257,8 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
   const installerBackup = [...buildInstallerRunArgs(['--log-driver', 'none']), image, 'backup']
   if (isVersionAtLeast(version, '3.2.0')) {
     const byApi = ['sh', '-c', BACK_UP_UCP_BY_API, 'runbook-backup-ucp', String(ucp.controllerPort), folder]
-    // The installer takes a passphrase only as an argument, which every user of the host could read.
+    // If the backup through UCP's API is not possible, fall back to UCP's installer. Do not fall back if there is a passphrase:
+    // the installer takes it as a command-line argument, which every user on the host could read.
     const fallback = spec.passphrase ? [] : [...saveStdout, ...installerBackup, '--no-passphrase']
     const request: Value = {
       join: [
@@ -339,7 +346,11 @@ function buildBackUpDtrMetadataStep(
   })
 }
 
-/** @param resticArgs the arguments of backUpImages.sh after the path of the pointer, which it leaves in the spool */
+/**
+ * Builds the step that backs up the registry's images, either with restic or as a plain archive.
+ * With restic, backUpImages.sh writes a small file that names the snapshot, and that file is uploaded instead of an archive.
+ * @param resticArgs the arguments of backUpImages.sh that follow the path of that file
+ */
 function buildBackUpImagesStep(
   backup: BackupContext,
   host: HostName,

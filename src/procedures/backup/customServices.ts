@@ -41,7 +41,10 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: Back
   }
 }
 
-/** Prefers the leader, which has the newest data. If the backup stops the member, prefers a follower. */
+/**
+ * Chooses the host from which to back up a service. Prefers the leader, which has the newest data. If the backup has to stop the
+ * service on that host, prefers a follower instead.
+ */
 function chooseMemberToBackUp(service: CustomService, facts: Facts): ServiceMember | undefined {
   if (explainMissingServiceData(service, facts) !== undefined) return undefined
   const { is: verdict, trustedHosts } = compareClusters(service, facts)
@@ -56,7 +59,10 @@ function chooseMemberToBackUp(service: CustomService, facts: Facts): ServiceMemb
   return (backupStopsMember ? follower : leader) ?? healthy[0]
 }
 
-/** Lists the checks that a member is healthy, belongs to the recorded cluster, and serves clients as the others do. */
+/**
+ * Lists the checks that a host must pass before a service is backed up from it. The host must be healthy and have the cluster id
+ * that an earlier run saved. If the service's followers serve clients, this host must serve them too.
+ */
 function listBackupSourceChecks(
   service: CustomService,
   member: ServiceMember,

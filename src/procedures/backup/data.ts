@@ -1,4 +1,4 @@
-// The applications' data in a backup set.
+// Types and steps for backing up application data, such as volumes and database dumps.
 import type { Finding } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import type { Command, HostName, Step } from '../../plan/step.ts'
@@ -10,27 +10,29 @@ import { buildResticCommand, nameSnapshot, renameDumpVariables } from '../../pro
 import { namePointerFile } from '../../products/backupSets/snapshot.ts'
 import type { Stage } from './order.ts'
 
-/** A product's share of a backup: its data parts, the steps that save them, and its findings. */
+/**
+ * The backup of one kind of application data, such as volumes: the files to create, the steps that create them, and any problems.
+ */
 export interface DataBackup {
   readonly parts: readonly DataPart[]
   readonly steps: readonly Stage[]
   readonly findings: readonly Finding[]
 }
 
-/** The backup that is being made. `folder` is where hosts mark the files that they have uploaded. */
+/** Describes the backup that is being made. In `folder`, each host keeps a marker file for every file that it has uploaded. */
 export interface BackupDestination {
   readonly spec: BackupSpec
-  /** The manifest, still without the data. */
+  /** The backup's manifest, before the entries for application data are added. */
   readonly set: BackupSet
   readonly folder: string
-  /** The host that leads the backup: with a swarm, a manager. */
+  /** The host that runs the steps which concern the whole backup. In a swarm, this is a manager. */
   readonly manager: HostName
 }
 
 interface CaptureOptions {
-  /** The arguments with which restic saves a volume's folder itself, in place of the command. */
+  /** If set, restic reads the volume's folder directly with these arguments, instead of saving a command's output. */
   readonly volumeArgs?: readonly string[] | undefined
-  /** True if an application is stopped until the step ends. */
+  /** True if the application is stopped while this step runs. */
   readonly isInStop?: boolean
 }
 
@@ -38,8 +40,9 @@ export const nameStoredFile = ({ restic }: BackupSpec, { file }: DataPart): stri
   restic ? namePointerFile(file) : file
 
 /**
- * Builds the step that streams a command's output into the backup set. The command may end with the lines `megabytes N` and `count N` on standard error.
- * With restic, that output goes into a snapshot, and the set gets the pointer to it.
+ * Builds the step that streams a command's output into the backup.
+ * The command may report its size by printing the lines `megabytes N` and `count N` last on stderr.
+ * With restic, the output goes into a restic snapshot, and the backup gets a small file that names the snapshot.
  */
 export function buildCaptureStep(
   { spec, set: backupSet, folder }: BackupDestination,
@@ -68,8 +71,8 @@ export function buildCaptureStep(
     needs: [],
     run: [
       { ...capture, as: `${name}/${file}`, store: spec.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
-      // Write the marker directly: there is no archive on the host to delete, and running a command would take as long as a small
-      // copy.
+      // Write the "uploaded" marker file directly, instead of running the usual script.
+      // There is no archive on the host for that script to delete, and running a command takes as long as copying a small volume.
       { write: `${folder}/${file}.kept`, content: '', mode: '0600' },
     ],
     goal: [buildArchiveUploadedCheck(host, folder, file)],

@@ -25,7 +25,10 @@ export function warnOfInstallAfterReset(loss: Loss, backupName: string): Finding
   }
 }
 
-/** @param mismatches differences between the playbook and the backup, which the user must fix first */
+/**
+ * Reports that the cluster or registry is lost or outdated, and that a backup can restore it.
+ * @param mismatches differences between the playbook and the backup, which the user must fix before restoring
+ */
 export function reportRestorableBackup(
   loss: Loss,
   backupSet: { readonly name: string; readonly keptAt?: string },

@@ -33,7 +33,7 @@ function imageBackupMethod({ storage, backup }: Topology): BackupSpec['images'] 
   return backup?.images ?? (getStorageFolder(storage) === undefined ? undefined : { kind: 'copy' })
 }
 
-/** Returns the folder or bucket that all running members have loaded, if the topology names another. */
+/** Returns the folder or bucket that all running registry hosts use, if the playbook now names a different storage. */
 function findStorageLocationBeforeEdit(topology: Topology, facts: Facts): string | undefined {
   const { registry: spec } = topology
   if (!spec || spec.mirrorOf) return undefined
@@ -43,7 +43,7 @@ function findStorageLocationBeforeEdit(topology: Topology, facts: Facts): string
   return location === getDesiredStorageLocation(topology, spec) ? undefined : location
 }
 
-/** Returns the folder or export that the members serve, if the topology names another folder, or a bucket. */
+/** Returns the folder or NFS export that the registry still uses, if the playbook now names a different storage. */
 function findFolderStorageBeforeEdit(topology: Topology, facts: Facts): StorageSpec | undefined {
   const filesystemDriverSetting = /^rootdirectory "([^"\\]+)"$/
   const path = filesystemDriverSetting.exec(findStorageLocationBeforeEdit(topology, facts) ?? '')?.[1]
@@ -58,15 +58,16 @@ function findFolderStorageBeforeEdit(topology: Topology, facts: Facts): StorageS
 }
 
 /**
- * If the playbook's storage was edited but not yet applied, returns the topology with the storage in use.
- * Otherwise returns `topology`.
+ * The user may have changed `storage` in the playbook without applying it yet.
+ * In that case, returns the playbook's settings with the storage that is still in use, so that the backup reads the real images.
  */
 export function withStorageStillInUse(topology: Topology, facts: Facts): Topology {
   const { backup } = topology
   const folderStillInUse = findFolderStorageBeforeEdit(topology, facts)
   if (!folderStillInUse || !backup) return topology
   const isMoveToBucketPending = getStorageFolder(topology.storage) === undefined
-  // `elsewhere` refers to the new bucket, which has no images yet. Copy them from the folder instead.
+  // `backup.images: elsewhere` says that the new bucket has its own backup, but that bucket has no images yet.
+  // Copy the images from the old folder instead.
   const reliesOnBucketsOwnBackup = isMoveToBucketPending && backup.images?.kind === 'elsewhere'
   const current = { ...topology, storage: folderStillInUse }
   return reliesOnBucketsOwnBackup ? { ...current, backup: { ...backup, images: { kind: 'copy' } } } : current
@@ -86,10 +87,12 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   // Prefer a host whose mount could be read, since only that shows which NFS export is backed up.
   const isStorageKnown = (host: HostName) =>
     storage.kind !== 'nfs' || lookUpAnswer(sharedMountQuery(host), facts) !== undefined
-  // A member that has not been restarted since an edit of the playbook still answers at its former port or scheme.
+  // If no host accepts pushes at the playbook's port and scheme, take any host where the registry is running.
+  // It may not have been restarted since the port or scheme was edited.
   const host =
     writable.find(isStorageKnown) ?? writable[0] ?? spec.hosts.find(endpointOf) ?? spec.hosts[0] ?? ''
-  // If an edit of the storage is not yet applied, the images come from the export that is still mounted.
+  // If `storage` was edited but not yet applied, the backup reads the NFS export that is still mounted, so the manifest must name
+  // that export.
   const outdatedExport = findOutdatedNfsExport(topology, facts, host)
   const formerStorage = findStorageReplacedByRestore(topology, facts)
   return {

@@ -1,10 +1,13 @@
 // The order of a backup's steps.
 import type { Step, StepId } from '../../plan/step.ts'
 
-/** A stage of a backup: a single step, or several steps that are ordered only by their own `needs`. */
+/** One phase of a backup: a single step, or a group of steps that run in parallel unless they depend on each other. */
 export type Stage = Step | readonly Step[]
 
-/** Maximum number of copies under way. Each holds two parts of an upload in memory, and all share the link to the store. */
+/**
+ * Maximum number of volumes that are copied at once.
+ * Each copy holds two chunks of its upload in memory, and all copies share the network connection to the backup store.
+ */
 const MAX_CONCURRENT_COPIES = 4
 
 /** Lets each stage begin when all steps of the stage before it are done. */
@@ -20,8 +23,9 @@ export function chainStages(after: readonly StepId[], stages: readonly Stage[]):
 }
 
 /**
- * Runs copies on different nodes in parallel. Each node's copies form one queue; nodes beyond the limit share queues.
- * A stack starts only when all its queues are free, so that no other stack's copy runs between two of its own.
+ * Orders the volume backups so that different nodes work in parallel. Each node has a queue that runs one backup at a time. With
+ * more than `MAX_CONCURRENT_COPIES` nodes, some nodes share a queue. A stack's backups start when all the queues that they need
+ * are free, so that no other stack's backup runs in between.
  */
 export function queueVolumeBackupsByNode(backupsByStack: readonly (readonly Step[])[]): readonly Step[] {
   const nodes = [...new Set(backupsByStack.flat().map(({ host }) => host))]

@@ -45,15 +45,18 @@ export interface BackupContext {
   readonly spec: BackupSpec
   /** UCP's settings; undefined if the swarm has no UCP. */
   readonly ucp?: UcpSpec
-  /** The hosts that keep a record of the finished backup: the swarm managers, or else the members of the registry or of the services. */
+  /**
+   * The hosts that store a record of the finished backup.
+   * These are the swarm managers or, without a swarm, the hosts of the registry or of the services under `services:`.
+   */
   readonly managers: readonly HostName[]
   readonly dtrSource?: DtrTopology & { readonly replica: ReplicaSpec; readonly version: string }
   readonly openRegistry?: RegistryBackup
   /** The host on which the configuration and UCP are backed up: a swarm manager, or else a registry host. */
   readonly manager: HostName
-  /** The manager whose Docker engine is stopped for the swarm backup; absent if the set gets no raft log. */
+  /** The manager on which Docker is stopped to archive the swarm's Raft log. Absent if the backup omits that log. */
   readonly swarmHost?: HostName
-  /** The host that lists the registry's tags; absent if the backup set gets no inventory. */
+  /** How to reach the registry to list its image tags. Absent if the backup will not contain a list of tags. */
   readonly registryAccess?: RegistryAccess
   /** The backups of application data: volumes and custom services. */
   readonly data?: readonly DataBackup[]
@@ -221,7 +224,10 @@ function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts):
   return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
 }
 
-/** Picks the follower whose stop costs the fewest services. The Docker manual advises against backing up the leader. */
+/**
+ * Picks the manager to stop for the swarm backup. Avoids the leader, as Docker's manual advises, and prefers the manager with the
+ * fewest services that cannot move to another node.
+ */
 function pickManagerToStop({ managers }: ClusterSpec, primary: HostName, facts: Facts): HostName {
   const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
   const isFollower = (host: HostName): boolean => !nodes.some(node => node.hostname === host && node.leader)

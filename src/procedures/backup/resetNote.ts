@@ -8,7 +8,10 @@ import type { Topology } from '../../playbook/topology.ts'
 import { BACKUP_RECORDS_DIR, resetNoteFact } from '../../products/backupSets/facts.ts'
 import { NOTE_RESET } from '../../products/backupSets/scripts.ts'
 
-/** Plans the last steps of a reset. They mark the backup records, so that a deliberate removal is not mistaken for a loss. */
+/**
+ * Plans the last steps of `runbook reset`. They add a note to the backup records on each host, so that runbook does not later
+ * mistake the deliberately removed cluster for a lost cluster.
+ */
 export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
   (topology.backup ? listBackupRecordQueries(topology) : []).map(({ host }): Step => ({
     ...stepDefaults,
@@ -24,7 +27,10 @@ export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
     takes: { p50Seconds: 1, p90Seconds: 5 },
   }))
 
-/** True if the cluster was reset after this backup was made. Restoring the backup rewrites its record without that mark. */
+/**
+ * True if `runbook reset` removed the cluster after this backup was made.
+ * A reset adds a flag to the hosts' records of the backup, and restoring the backup clears that flag.
+ */
 export function wasClusterResetSinceBackup(topology: Topology, facts: Facts, backupName: string): boolean {
   const records = listBackupRecordQueries(topology)
     .flatMap(query => lookUpAnswer(query, facts) ?? [])

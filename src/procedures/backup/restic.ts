@@ -25,7 +25,9 @@ import {
 import { identifyRepository } from '../../products/backupSets/snapshot.ts'
 import { buildFetchOp } from '../../steps/kinds/download.ts'
 
-/** An op that runs restic. `snapshot` is the one that it reads. */
+/**
+ * One place in the plan where restic runs. `snapshot` is the restic snapshot that is read there, or undefined if restic writes.
+ */
 interface ResticUse {
   readonly step: Step
   readonly host: HostName
@@ -38,14 +40,14 @@ type Installation = { readonly from: string; readonly run: readonly Op[] } | { r
 const NEW_PROGRAM = `${PROGRAM_FOLDER}/restic.new`
 
 /**
- * Puts steps that install restic and open the repository before `steps`.
- * @param owner makes the ids of the new steps unique
+ * Returns `steps`, preceded by steps that install restic and open the restic repository on each host that needs it.
+ * @param owner a name that is appended to the ids of the new steps to make them unique
  */
 export function addResticSetup(context: Context, steps: readonly Step[], owner: string): readonly Step[] {
   const uses = listResticUses(steps)
   const unordered = buildSetupSteps(context, uses, owner)
   if (unordered.length === 0) return steps
-  // Hosts that write take turns, since the first one may create the repository.
+  // If the steps write to the repository, set up one host at a time, because the first host may have to create the repository.
   const onlyReads = uses.every(({ snapshot }) => snapshot !== undefined)
   const groups = onlyReads ? [...Map.groupBy(unordered, ({ host }) => host).values()] : [unordered]
   const chains = groups.map(group => chainSteps(context.after, group))
@@ -56,7 +58,7 @@ export function addResticSetup(context: Context, steps: readonly Step[], owner: 
   return [...chains.flat(), ...steps.map(step => (isFirst(step) ? afterSetup(step) : step))]
 }
 
-/** Adds restic's setup to a product's steps, and refuses the plan if that is impossible. */
+/** Makes a product's plan install restic before the steps that use it. Adds an error if restic cannot be installed on a host. */
 export function withResticSetup(product: Product): Product {
   const { converge } = product.planners
   return {
@@ -72,7 +74,7 @@ export function withResticSetup(product: Product): Product {
   }
 }
 
-/** The time for which restic.sh waits for a lock by itself. */
+/** How long restic.sh waits by default if the repository is locked. */
 const DEFAULT_LOCK_SECONDS = 120
 
 /**
@@ -129,7 +131,8 @@ function chooseInstallation({ backup, bundle }: Topology, facts: Facts, host: Ho
   }
   const fromDistribution = { from: 'from the distribution', run: [buildInstallPackageOp('restic')] }
   const isOfferNewEnough = offered !== undefined && isVersionAtLeast(offered, MIN_VERSION)
-  // With an offline bundle, the hosts cannot reach their package repositories, so prefer the playbook's `program`.
+  // Hosts that use an offline bundle cannot reach their package repositories.
+  // For them, prefer the restic binary that the playbook gives as `program`.
   if (isUsable || (isOfferNewEnough && !(bundle && program))) return fromDistribution
   if (!program && offered === undefined) return fromDistribution
   if (!program)
@@ -187,7 +190,7 @@ export function buildInstallResticStep(
   }
 }
 
-/** Lists the custom steps that mount the repository's folder. */
+/** Lists the user's own `mount` steps that mount the folder of the restic repository, or one of its parent folders. */
 export function listRepositoryMounts({ backup }: Topology, steps: readonly Step[]): readonly Step[] {
   const folder = backup?.restic && findRepositoryFolder(backup.restic)
   if (folder === undefined) return []

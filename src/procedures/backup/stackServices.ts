@@ -17,7 +17,10 @@ export function listEngineStopQueries(topology: Topology): readonly FactRef[] {
   return [...ofStacks, ...managers.map(host => factQuery(workloadsFact, host))]
 }
 
-/** Lists the stacks' services with a task on a manager. A volume, or a constraint on more than the role, pins one there. */
+/**
+ * Lists the stacks' services that have a task on this manager.
+ * A service counts as pinned to the manager if it has a volume, or a placement constraint on anything other than `node.role`.
+ */
 export function listServicesOnManager(facts: Facts, host: HostName) {
   const workloads = lookUpAnswer(factQuery(workloadsFact, host), facts) ?? []
   return workloads
@@ -30,7 +33,7 @@ export function listServicesOnManager(facts: Facts, host: HostName) {
 
 interface EngineStop {
   readonly findings: readonly Finding[]
-  /** The ops that start the ended tasks, once the manager is back. */
+  /** The operations that restart the tasks which Swarm does not restart by itself, once the manager is back. */
   readonly revivals: readonly Op[]
   /** The steps that wait for the stopped services to return. Services that were not ready before the stop are left out. */
   readonly waits: readonly Step[]
@@ -44,7 +47,8 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
     const services = Object.entries(answer?.services ?? {})
     const fragile = services
       .filter(([, { fragileOn }]) => fragileOn?.includes(node))
-      // Restarting a task needs an update of the service, which would resume a paused release.
+      // We restart tasks by updating their service, which would also resume a paused rollout.
+      // So leave a service alone if it still has tasks of an older release.
       .map(([name, { older = 0 }]) => ({ name, isRevived: older === 0 }))
     const isStopped = (name: string): boolean =>
       onManager.includes(`${spec.name}_${name}`) || fragile.some(service => service.name === name)

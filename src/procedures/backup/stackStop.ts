@@ -24,16 +24,21 @@ interface VolumeOnHost {
 export interface StackStop<Source = VolumeOnHost> {
   /** The services that stop first. */
   readonly writers: readonly ServiceToStop[]
-  /** The databases that are saved while the writers are stopped. */
+  /** The databases that are backed up while the application's services (`writers`) are stopped. */
   readonly databases: readonly Source[]
-  /** The databases' own services that mount a volume with `stop: true`. They stop after the dumps. */
+  /**
+   * The database services that must stop too, because they mount a volume with `stop: true`. They stop after the dumps are done.
+   */
   readonly servers: readonly ServiceToStop[]
   readonly copies: readonly Source[]
 }
 
 const TEST_FILE = 'store-test.json'
 
-/** Divides the volumes of one stack, and their services, among the phases of its stop. */
+/**
+ * Sorts a stack's volumes and services into the phases of a consistent backup: stop the application, dump the databases, stop the
+ * database servers, and copy the volumes.
+ */
 export function chooseStackStop<Source extends VolumeOnHost>(ofStack: readonly Source[]): StackStop<Source> {
   const copies = ofStack.filter(({ volume }) => volume.decision?.stop)
   const dumps = ofStack.filter(({ volume }) => isDumped(volume.decision))
@@ -49,8 +54,9 @@ export function chooseStackStop<Source extends VolumeOnHost>(ofStack: readonly S
 }
 
 /**
- * Lists the volumes that are saved at the same point in time. Leaves out a custom dump that may run in the application itself,
- * since that application keeps writing files until it stops with the database servers.
+ * Lists the volumes whose backups all show the same point in time.
+ * A volume with the user's own `dump` command is left out if that command runs in a service that stops after the dumps.
+ * That service may be the application itself, which keeps writing files until then.
  */
 export function listSavedAtOneMoment<Source extends VolumeOnHost>(
   stop: StackStop<Source>,
@@ -62,7 +68,7 @@ export function listSavedAtOneMoment<Source extends VolumeOnHost>(
   return [...databases.filter(source => !mayKeepWriting(source)), ...copies]
 }
 
-/** A part of the set, with the step that saves it. */
+/** One file of the backup, together with the step that creates it. */
 export interface Capture {
   readonly part: DataPart
   readonly step: Step
@@ -90,7 +96,8 @@ export function planStackStop(
     until = during,
   ) => {
     const interrupts = [`until the store has ${listNames(until)}`]
-    // Stopping a service would end the healthy tasks of an unfinished release for good.
+    // Require that the services are ready.
+    // If a rollout is unfinished, stopping the service would end its old, healthy tasks, and they would not come back.
     const requires = listReadyChecks(manager, stopped)
     return pause(id, stopped, during)
       .filter(({ kind }) => kind !== 'volume.start')
@@ -108,9 +115,9 @@ export function planStackStop(
 const listNames = (captures: readonly Capture[]): string => captures.map(({ part }) => part.name).join(', ')
 
 /**
- * Tests the store: writes a file to it, and opens the restic repository from each host that will need it.
- * A resume repeats this step and the stop.
- * Data that an earlier stop has saved is from another point in time, so it is saved again.
+ * Builds the step that tests the backup store before any service is stopped. It uploads a file, and opens the restic repository
+ * from each host that needs it. A resumed run repeats this step and stops the services again. The step therefore also clears the
+ * "uploaded" markers, so that data saved during the earlier stop is saved again and everything is from one point in time.
  */
 function buildTestStoreStep(
   { spec, set, folder, manager }: BackupDestination,

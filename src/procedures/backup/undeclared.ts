@@ -1,4 +1,5 @@
-// Records what a restore onto other machines needs to know, since such a restore cannot use the raft log.
+// A restore onto machines with other addresses cannot use the swarm's Raft log.
+// This file collects the information that such a restore needs instead, for the backup's manifest.
 import { COMMAND_SERVICE } from '../../products/stacks/scripts.ts'
 import { splitObject, swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
 import { type BackupSet, isOfSwarm, listObjectsOnlyInRaftLog } from '../../products/backupSets/backupSet.ts'

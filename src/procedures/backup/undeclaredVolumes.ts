@@ -1,4 +1,5 @@
-// Asks the swarm for volumes that the playbook does not know. `validate` loads coverage.ts, and needs none of these imports.
+// Asks the swarm for volumes that the playbook does not declare.
+// This is separate from coverage.ts, because `runbook validate` loads that file and should not have to load these imports.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -19,7 +20,8 @@ export function checkUndeclaredVolumes(topology: Topology, facts: Facts): readon
   const cluster = getClusterSpec(topology)
   if (!cluster) return []
   const host = pickPrimaryManager(cluster, facts)
-  // A plan that prunes may be about to remove a stack that has left the playbook.
+  // With `--prune`, ignore the services of all stacks, because the plan may be about to remove a stack that is no longer in the
+  // playbook.
   const isManaged = (stack: string): boolean =>
     topology.prune ? stack !== '' : (topology.stacks ?? []).some(({ name }) => name === stack)
   const services = (lookUpAnswer(allServicesQuery(host), facts) ?? []).filter(

@@ -36,7 +36,7 @@ import { type Capture, chooseStackStop, listSavedAtOneMoment, planStackStop } fr
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
-/** The copy of a volume that goes into the backup set. */
+/** A volume to back up, and the host from which it is read. */
 interface Source {
   readonly volume: Volume
   readonly host: HostName
@@ -46,8 +46,9 @@ interface Source {
 }
 
 /**
- * Plans the copies and dumps of the volumes. A stack's copies with `stop: true` share one stop with its databases.
- * Nothing else runs during a stop: another copy would prolong it, and after a failure delay the start.
+ * Plans the copies and dumps of the volumes. Each stack is stopped once for all its volumes with `stop: true`, and its databases
+ * are dumped during the same stop. No other copy runs while a stack is stopped, because that would prolong the downtime, and
+ * would delay the restart after a failure.
  */
 export function planVolumeBackup(topology: Topology, facts: Facts, target: BackupDestination): DataBackup {
   const { manager } = target
@@ -190,10 +191,11 @@ const isRecorded = ({ host, copy, record }: Source): boolean =>
   record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
 
 /**
- * Records each volume's host. This is a separate step, because a step that acts on the manager blocks all other steps from it.
+ * Builds the step that saves each volume's location in the swarm. This is not part of the copy steps, because a step that runs a
+ * command on the manager keeps all other steps off that manager until it ends.
  */
 function buildRecordStep(topology: Topology, manager: HostName, sources: readonly Source[]): readonly Step[] {
-  // The record of a lost volume stays, so that `status` goes on reporting the loss.
+  // Do not update the saved location of a volume whose data seems lost, so that `runbook status` keeps reporting the loss.
   const due = sources.filter(source => !isRecorded(source) && !source.suspectedLoss)
   if (due.length === 0) return []
   const lines = due.map(
