@@ -8,7 +8,7 @@ import type { AddPlaybookComment } from './remarks.ts'
 export interface ComposeFile {
   /** Relative to the playbook. */
   readonly path: string
-  /** The image of each service as it is written, with its variables. */
+  /** Each service's image as the Compose file writes it, with variables unexpanded, such as `web:${TAG}`. */
   readonly images: Texts
 }
 

@@ -1,6 +1,7 @@
 /**
- * Some playbook rules only warn, because the cluster may already be in the state that they object to: a group has lost a member,
- * or somebody has upgraded the engines. After querying the hosts, `apply` refuses to create such a state itself.
+ * Some mistakes in a playbook are just warnings, such as an unsafe number of managers, or a UCP that is too old for its Docker
+ * version. That is because the cluster may already be in that state, after a manager was lost or somebody upgraded Docker. If the
+ * hosts turn out not to be in that state yet, `runbook apply` refuses to create it.
  */
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import { findDtrMembership, isDtrGone } from '../../diagnosis/dtrMembers.ts'
@@ -14,7 +15,10 @@ import { engineQuery } from '../../products/docker/engineState.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { refusesOldClients } from '../../products/versions.ts'
 
-/** Turns each such warning into an error if the hosts are not yet in that state. An accepted finding stays a note. */
+/**
+ * Turns a warning into an error if the plan would create the problem: an unsafe number of managers or replicas, or an
+ * incompatible Docker version. A warning that the playbook lists under `accept:` is not changed.
+ */
 export function withErrorsForWhatIsNew(
   findings: readonly Finding[],
   topology: Topology,
@@ -38,7 +42,10 @@ function isNew(finding: Finding, topology: Topology, facts: Facts): boolean {
   return wouldEnginesBeginToRefuseOldClients(topology, facts) || lacksProduct(topology, facts)
 }
 
-/** True if the group has as many members as the playbook wants, with or without the dead ones that have left the playbook. */
+/**
+ * True if the swarm already has as many managers, or DTR as many replicas, as the playbook asks for.
+ * Dead members that are no longer in the playbook may or may not be counted: either total is accepted.
+ */
 function hasWantedCount(group: Group): boolean {
   const isYetToBeCreated = group.members.every(({ state }) => state === 'empty')
   if (isYetToBeCreated) return false

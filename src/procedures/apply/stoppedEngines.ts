@@ -33,7 +33,10 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
   return [createFinding('RB1101', ['docker'], message, help)]
 }
 
-/** Reports the hosts on which `apply` would start a manager or a replica that was given up. */
+/**
+ * Reports stopped hosts with a swarm manager or DTR replica that the cluster has since removed.
+ * `runbook apply` would start Docker there, and so bring back the outdated state.
+ */
 export function checkNoStoppedHostWouldReviveOldState(topology: Topology, facts: Facts): readonly Finding[] {
   const willApplyDeleteOldReplicas = mayDeleteDroppedReplicas(topology, facts)
   const oldReplicas = willApplyDeleteOldReplicas ? [] : listStoppedReplicasDroppedByDtr(topology, facts)

@@ -104,7 +104,7 @@ export function listQueriesForGivenUpBalancers(topology: Topology, facts: Facts)
  * The finding is only a warning if the playbook has no shared address, since no client should rely on one then.
  */
 function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
-  // Skip the balancers that a repair has declared lost: `status` reports them if they come back.
+  // Skip the load balancers that `runbook repair` has declared lost. If such a host comes back, `runbook status` reports it.
   const givenUp = listMachinesGivenUp(topology, facts)
   return listFormerBalancers(topology, spec, facts)
     .filter(({ host }) => !givenUp.some(({ name }) => name === host))

@@ -9,7 +9,10 @@ import { planExternalBalancer } from './external.ts'
 /** Plans the load balancer's steps. They run after UCP and DTR are set up, so that no client reaches an unready replica. */
 export const convergeBalancer: StepPlanner = context => planBalancers(context, listPools(context.topology))
 
-/** @param awaitedPools the servers that a managed balancer must report as up */
+/**
+ * Plans the steps that set up the load balancers.
+ * @param awaitedPools the backend servers that the steps wait to see as up, if runbook manages the load balancers
+ */
 export function planBalancers(context: Context, awaitedPools: readonly Pool[]): readonly Step[] {
   const { loadBalancer } = context.topology
   if (!loadBalancer) return []

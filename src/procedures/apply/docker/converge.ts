@@ -92,7 +92,10 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
  */
 const START_TIMEOUT_SECONDS = 600
 
-/** The check always passes. The planner runs the query of every check, and so reads the data folder of a stopped engine. */
+/**
+ * Builds a check that always passes. It exists for its side effect: the planner runs the query of every check, and this query
+ * reads Docker's data folder while Docker is stopped.
+ */
 function buildCheckThatOnlyReadsDataFolder(host: HostName): Check {
   return { ...stoppedEngineQuery(host), is: {} }
 }

@@ -8,7 +8,10 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { buildWipeReplicaOp } from '../../../products/dtr/commands.ts'
 import { asDtrTopology, dtrMemberQuery } from '../../../products/dtr/queries.ts'
 
-/** True if `apply` may delete all dropped replicas on stopped engines, and can then use their hosts without further recovery. */
+/**
+ * A host with Docker stopped may still hold a replica that DTR has dropped from its cluster.
+ * Returns true if `runbook apply` may delete every such replica, and can then reuse the hosts without a separate recovery.
+ */
 export function mayDeleteDroppedReplicas(topology: Topology, facts: Facts): boolean {
   const dtrTopology = asDtrTopology(topology)
   const { prune, absent } = topology
@@ -24,8 +27,9 @@ export function mayDeleteDroppedReplicas(topology: Topology, facts: Facts): bool
 }
 
 /**
- * Makes the engines of dropped replicas start one at a time, each followed by the deletion of its replica. Every step first
- * deletes the dropped replicas that may be running, so that no two run together, even after an interruption.
+ * Starting Docker on a host also starts any old replica there that DTR has dropped from its cluster. Two such replicas must never
+ * run together, so this changes the start steps to run one host at a time and to delete the host's old replica right away. In
+ * case a run was interrupted, each step begins by deleting the old replicas that may be running on other hosts.
  */
 export function deleteDroppedReplicasAtStart(
   steps: readonly Step[],

@@ -27,7 +27,10 @@ export const ENGINE: SystemDependencies = {
   packages: [...ENGINE_PACKAGES, 'containerd', 'containerd.io', 'moby-containerd'],
 }
 
-/** Lists the members that depend on each engine: a swarm manager with UCP's databases, a DTR replica, or just containers. */
+/**
+ * Lists what goes down when Docker restarts on each host: a swarm manager with UCP's databases, a DTR replica, or just ordinary
+ * containers.
+ */
 export function listEngineMembers(topology: Topology, facts: Facts): readonly Member[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   return topology.docker.hosts.flatMap((host): readonly Member[] => {
@@ -75,7 +78,8 @@ function planUnlockAfterRestart(
   managers: readonly HostName[],
 ): Pick<RestartRules, 'rejoin' | 'autolockKey'> {
   const hasAutolockAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
-  // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
+  // Autolock applies to the whole swarm, but the planner expects the step that turns it on to change the settings of just one
+  // manager. It is therefore enough if any manager has the setting.
   const hasAutolock = managers.some(
     manager =>
       lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ?? getSwarmField(facts, manager, 'autolock'),
@@ -85,7 +89,7 @@ function planUnlockAfterRestart(
   const others = managers.filter(other => other !== host && checkHolds(buildQuorumCheck(other), facts))
   if (others[0] !== undefined && others.length > managers.length / 2)
     return { rejoin: unlock(buildUnlockKeyRef(others[0])) }
-  // Turning autolock on makes a new key, which the playbook cannot know.
+  // If this plan turns autolock on, Docker generates a new unlock key, so the key in the playbook cannot be the right one.
   const knownKey = hasAutolockAlready ? getClusterSpec(topology)?.unlockKey : undefined
   return {
     ...(knownKey && { rejoin: unlock({ join: [knownKey, '\n'] }) }),

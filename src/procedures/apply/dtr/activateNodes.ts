@@ -6,7 +6,7 @@ import type { KindName } from '../../../plan/names.gen.ts'
 import type { Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 
-/** These steps start DTR's containers, or the installer's, on the hosts that they name. */
+/** The kinds of steps that start DTR containers or DTR's installer on the hosts where the step's commands run. */
 const STARTS_ON_OWN_HOSTS: readonly KindName[] = [
   'dtr.install',
   'dtr.join',
@@ -50,7 +50,7 @@ export function withNodesActivated(
     execOp(['docker', 'node', 'update', '--availability', 'active', id], 60, manager)
   return steps.map(step => {
     const { notes = [], run } = step
-    // A recovery may reuse steps of `apply`, which already activate their nodes.
+    // A recovery may pass in steps that have been through this function before. Do not activate their nodes twice.
     const nodes = closed.filter(node => needsActiveNode(step, node) && !notes.includes(describe(node)))
     if (nodes.length === 0) return step
     return { ...step, notes: [...notes, ...nodes.map(describe)], run: [...nodes.map(activate), ...run] }

@@ -56,17 +56,19 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   const { leaves: _, ...defaults } = reconfigureStepDefaults(context, after)
   const query = loginAddressQuery(dtrTopology, contactReplica)
   const goal = [buildLoginsUseUcpBalancerCheck(dtrTopology, contactReplica)]
-  // The step does not wait for a login first, since the balancer may just have closed the address that DTR uses.
+  // Unlike other `reconfigure` steps, this step does not first wait for a working login.
+  // The load balancer may just have stopped serving the UCP address that DTR still uses for logins.
   const buildOps = (target: typeof installer) => [
     buildPullInstallerImageOp(context),
     ...buildReconfigureWithFailoverOps(context, buildReconfigureCommand(target, contactReplica, [])),
   ]
   const { caRotation } = changes
   const nextManager = caRotation && 'loginManager' in caRotation ? caRotation.nextLoginManager : undefined
-  // DTR reports which UCP address it uses only while it runs and logins work.
+  // We cannot ask DTR which UCP address it uses if DTR is stopped or its logins are failing.
   const isAddressHidden =
     lookUpAnswer(query, facts)?.works === false || isEngineStopped(facts, contactReplica.host)
-  // Only a first installation has no clients to interrupt. After a reset or a loss, clients return before this step runs.
+  // This step restarts DTR, which disturbs nobody during a first installation.
+  // If DTR is reinstalled after a reset or a loss, however, its old clients are back before this step runs.
   const isFirstInstall =
     changes.membership.installed.length === 0 && !hasTracesOfEarlierDtrInstall(dtrTopology, facts)
   const step: Step = {
@@ -80,7 +82,8 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
       ...defaults.requires,
       ...listRouteOpenChecks(topology).map(check => ({ ...check, withinSeconds: ROUTE_WAIT_SECONDS })),
     ],
-    // An installer that the balancer has cut off leaves its helper container, whose name would block the next attempt.
+    // If an earlier attempt lost its connection through the load balancer, DTR's installer has left its helper container behind.
+    // Remove that container first, or its name would block this attempt.
     run: [removeHelperOp, ...buildOps({ ...installer, ucpAddress: address })],
     goal,
     undo: {
@@ -112,8 +115,8 @@ function hasTracesOfEarlierDtrInstall({ topology, dtr }: DtrTopology, facts: Fac
 }
 
 /**
- * Lists the checks that skip the step.
- * They pass if the replicas still cannot reach UCP through the balancer when the step is due.
+ * Lists the checks that pass if the DTR replicas still cannot reach UCP through the load balancer.
+ * The step that sends DTR's logins through the load balancer is skipped in that case.
  */
 function listBalancerStaysUnusableChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
   const cutOffHosts = listReplicasCutOffFromUcpBalancer(dtrTopology.topology, facts).map(({ host }) => host)
@@ -126,11 +129,13 @@ function listBalancerStaysUnusableChecks(dtrTopology: DtrTopology, facts: Facts)
 
 function describeLastingRouteFailure(dtrTopology: DtrTopology, facts: Facts): Json {
   const stillClosed = { open: false }
-  // The planner cannot predict that a new UCP certificate fixes the route, so a TLS error must not skip the step in that case.
+  // A new UCP certificate may fix TLS errors between DTR and the load balancer, but the planner cannot predict that.
+  // So if the plan replaces the certificate, a TLS error must not cause the step to be skipped.
   const willPlanFixTlsErrors = willChangeCertificate(dtrTopology, facts)
   if (!willPlanFixTlsErrors) return stillClosed
   const networkErrorOnly = { result: 'unreachable' }
-  // The planner does predict that starting a balancer opens the route, so `open: false` no longer matches after that step.
+  // If the plan starts the load balancer, the planner expects the connection to have `open: true` afterwards.
+  // Including `open: false` here therefore keeps the step from being skipped.
   const mayPlanStartBalancer = isUcpBalancerUnreachable(dtrTopology.topology, facts)
   return mayPlanStartBalancer ? { ...networkErrorOnly, ...stillClosed } : networkErrorOnly
 }

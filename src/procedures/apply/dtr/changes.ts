@@ -32,7 +32,7 @@ import {
 export interface DtrChanges {
   readonly membership: DtrMembership
   readonly diagnosis: DtrDiagnosis
-  /** The current settings, according to the replica that has listed the members. */
+  /** DTR's current settings, read from the same replica that gave us the list of replicas. */
   readonly settings: SettingsAnswer
   /** True if DTR is installed but its settings cannot be read, for example after a loss of quorum. */
   readonly areSettingsUnreadable: boolean

@@ -40,7 +40,8 @@ export function createDtrContext(
   // DTR's installer must have the same version as the replica that it connects to.
   const runningVersion = getInstalledReplicaVersion(changes, contactReplica) ?? changes.membership.version
   const dtr = withDtrVersion(requested.dtr, runningVersion ?? requested.dtr.version)
-  // While UCP changes its CA, DTR's installer keeps using the manager whose certificate DTR trusts.
+  // While UCP moves to a new CA, DTR trusts the certificates of just some managers.
+  // DTR's installer must then keep using the manager that already verifies DTR's logins.
   const { caRotation } = changes
   const manager =
     caRotation && 'loginManager' in caRotation

@@ -47,8 +47,8 @@ const UNSEEN_MEMBER = {
 export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
 
 /**
- * Plans DTR for a recovery, which has no load balancer steps, and then undrains the hosts that have joined.
- * Undraining comes last, because reloading NGINX enables all hosts at once.
+ * Plans DTR's steps for a recovery. A recovery has no load balancer steps of its own, so this adds steps that put the newly
+ * joined hosts back into the load balancer. These steps come last, because reloading NGINX enables all hosts at once.
  */
 export function planDtrRecoveryThenUndrainJoinedHosts(
   context: Context,
@@ -107,21 +107,25 @@ function planDtrSteps(
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
   if (loginsFail) steps.push(...planLoginRepair({ topology, facts, after: needs() }, context))
-  // A change of ports or of UCP's address restarts replicas, so lost ones are replaced first.
+  // Changing DTR's ports or the UCP address that it uses restarts the replicas.
+  // If replicas are missing, they are replaced before such a restart.
   const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
   const memberIds = new Set(members.map(member => member.id))
   const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
     memberIds.delete(member.id)
     steps.push(buildRemoveHealthyReplicaStep(stepContext, member, [...memberIds].sort(), needs()))
   }
-  // The login step removes lost replicas too, but is skipped if earlier steps have made logins work.
+  // The step that repairs logins also removes dead replicas, but it is skipped if earlier steps have already fixed the logins.
+  // So plan a separate removal as well.
   const deadMembers = loginsFail
     ? listAbsentReplicaIdsNotRunning(context).map(id => ({ ...UNSEEN_MEMBER, id }))
     : changes.unhealthyToRemove
   for (const { id } of deadMembers) memberIds.delete(id)
-  // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.
+  // If the replicas run different DTR versions, an upgrade was interrupted.
+  // That upgrade must finish before replicas join or leave.
   const upgradesFirst = hasMixedVersions && database === 'listed'
-  // Draining a running replica reloads NGINX with the playbook's configuration, which no longer serves UCP's old address.
+  // Taking a running replica out of the load balancer reloads NGINX with the playbook's new configuration.
+  // NGINX then stops serving UCP's old address, so DTR's logins must have moved away from that address by then.
   const drainsAmongJoins = upgradesFirst || changes.blockingMembers.length > 0
   const loginMove = planLoginsAwayFromOldBalancerAddress(context, isShortOfReplicas && !drainsAmongJoins)
   const drainContext = loginMove.afterJoins.length > 0 ? withoutNginx(context) : context
@@ -175,8 +179,8 @@ function planDtrSteps(
 }
 
 /**
- * Hides NGINX from the steps, so that they do not reload it while DTR's logins need its old configuration.
- * NGINX skips a dead replica without being reloaded.
+ * Removes an NGINX load balancer from the context, so that the planned steps do not reload NGINX while DTR's logins still need
+ * its old configuration. NGINX needs no reload to stop sending clients to a dead replica.
  */
 function withoutNginx(context: DtrContext): DtrContext {
   const { loadBalancer, ...topology } = context.topology
@@ -216,7 +220,7 @@ function isRunningButUnhealthy({ changes, facts }: DtrContext, replica: ReplicaS
 function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {
   const { unhealthyToRemove: broken, blockingMembers: removedToFreeTheirHost } = changes
   const hadSameAddress = (old: ObservedMember) => old.host === host && old.httpsPort === httpsPort
-  // A replica that returns on another port gets clients only after the load balancer is configured.
+  // The port must match too. If a replica rejoins on another port, it gets no clients until the load balancer is reconfigured.
   const hadIdAndPort = (old: ObservedMember) => old.id === id && (old.httpsPort ?? httpsPort) === httpsPort
   return [...broken, ...removedToFreeTheirHost].some(hadSameAddress) || broken.some(hadIdAndPort)
 }

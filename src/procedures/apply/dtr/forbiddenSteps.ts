@@ -56,7 +56,7 @@ export function findForbiddenSteps(
     // A recovery plan may include the install or join of a DTR replica that is already healthy. Ignore such a step.
     if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
     for (const removed of removedIds) stateById.delete(removed)
-    // DTR's `remove` demands that all the replicas which it does not name are healthy.
+    // DTR's `remove` command fails unless all the remaining replicas are healthy.
     const leavesUnhealthyReplica = removedIds.length > 0 && count('healthy') < stateById.size
     if (leavesUnhealthyReplica || !ALLOWED_OPERATIONS[verdict].includes(operation))
       forbiddenSteps.push({ step, operation, verdict })

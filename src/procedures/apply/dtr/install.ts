@@ -58,8 +58,8 @@ export function buildAwaitContactReplicaOp(context: DtrContext): Op {
 }
 
 /**
- * Checks that UCP lists DTR and that no install is marked as unfinished.
- * UCP's list alone may show an earlier registry of that name.
+ * Lists the checks that confirm a finished DTR install: UCP lists the registry, and the host has no marker of an unfinished
+ * install. UCP's list is not enough, because its entry may be from an earlier registry with the same name.
  */
 export function listInstallerFinishedChecks(context: DtrContext): readonly Check[] {
   const { contactReplica: firstReplica, installer } = context

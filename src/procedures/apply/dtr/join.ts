@@ -123,7 +123,8 @@ export function planUndrainInBalancers(
     host,
     needs,
     run: [...run, ...(inService.length === 0 ? [] : [{ await: inService, withinSeconds: 120 }])],
-    // No goal: it could already pass at planning time, before the host is drained, and the step would be skipped.
+    // This step has no check for "already done".
+    // At planning time the host may not be drained yet, so such a check would pass, and the step would be skipped.
     goal: [],
     withinSeconds: 0,
     takes: { p50Seconds: 5, p90Seconds: 30 },

@@ -1,4 +1,5 @@
-// Switches DTR away from a failed storage. No replica is healthy until the switch, so no step waits for health before it.
+// Switches DTR from a storage that has failed to a new storage.
+// No replica can be healthy until the switch is done, so the steps before the switch do not wait for healthy replicas.
 import { type ObservedMember, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
 import { findDtrSettings, SWITCH_BEGUN } from '../../../diagnosis/lostStorage.ts'
 import { execOp } from '../../../os/steps.ts'
@@ -27,12 +28,15 @@ import { startScript } from '../../../products/dtr/scripts.ts'
 import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
 
 /**
- * Containers that mount the lost storage cannot start.
- * Start at least the database: `reconfigure` needs only that, and recreates the rest.
+ * Starting a whole replica fails if some of its containers mount the lost storage. In that case, start just the database
+ * container. That is enough for DTR's `reconfigure` command, which recreates the other containers.
  */
 const START_WHAT_CAN = `${startScript} || docker start "dtr-rethinkdb-$1"`
 
-/** Narrows DTR to the members that can be switched: those whose containers are on a host that answers. */
+/**
+ * Creates the planning context for the storage switch.
+ * Replicas whose containers are missing or whose host is unreachable cannot be switched, so they are left out.
+ */
 export function createSwitchContext(dtrTopology: DtrTopology, facts: Facts): DtrContext {
   const { members, reportingReplica } = readDtrMembership(dtrTopology, facts)
   const intact = members.filter(({ state }) => state !== 'ghost' && state !== 'half')
@@ -41,7 +45,10 @@ export function createSwitchContext(dtrTopology: DtrTopology, facts: Facts): Dtr
   return createDtrContext({ ...dtrTopology, dtr: { ...dtrTopology.dtr, replicas } }, facts, reportingReplica)
 }
 
-/** Plans the switch. DTR's `reconfigure` visits every replica, so stopped replicas are started and lost ones removed first. */
+/**
+ * Plans DTR's switch to the new storage.
+ * DTR's `reconfigure` command visits every replica, so the plan first starts the stopped replicas and removes the lost replicas.
+ */
 export function planLeavingLostStorage(context: DtrContext): readonly Step[] {
   const { dtr, facts, changes } = context
   const withHelper = dtr.replicas.filter(

@@ -37,16 +37,18 @@ const BALANCER_NOTICES_MANAGER_SECONDS = 15
 export function planLoginRepair({ topology, facts, after }: Context, dtr: DtrContext): readonly Step[] {
   const balancerStarts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
   const lastStart = balancerStarts.at(-1)
-  // A failing login may hang, and then the database's status cannot be read at all.
+  // Test the login directly, instead of reading the database's status.
+  // A failing login may hang, and the status then cannot be read at all.
   const loginWorks = { ...loginWorksQuery(dtr, dtr.contactReplica), is: { works: true } }
   const fixLogins = buildFixLoginsStep(dtr, lastStart ? [lastStart.id] : after, loginWorks)
-  // A short wait is enough, because earlier steps have already waited for every manager and balancer that the plan starts.
+  // The step first waits to see whether logins recover by themselves.
+  // That wait can be short, because earlier steps have already waited for every manager and load balancer that the plan starts.
   return [...balancerStarts, withShortWaitForSelfRecovery(fixLogins, BALANCER_NOTICES_MANAGER_SECONDS)]
 }
 
 /**
- * A step with `mayFollow` waits `withinSeconds` for its goal before it runs.
- * Shortens that wait, and moves the long one after the ops.
+ * A step with `mayFollow` first waits to see whether the problem goes away by itself. By default, that wait is as long as the
+ * wait for success after the step's commands. This shortens the first wait to `secondsBeforeRepair`, and keeps the second wait.
  */
 export function withShortWaitForSelfRecovery(step: Step, secondsBeforeRepair: number): Step {
   const fullWaitAfterRepair = { await: step.goal, withinSeconds: step.withinSeconds }
@@ -116,8 +118,8 @@ export function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): 
 }
 
 /**
- * Returns the address of UCP's load balancer, unless logins might fail on only some of its managers, which one request would
- * miss.
+ * Returns the address of UCP's load balancer, or undefined if DTR should not use it for logins.
+ * For example, DTR might distrust the certificates of some managers behind that address, which a single test request could miss.
  */
 function findUcpBalancerAddressSafeForLogins({ requested, facts }: DtrContext): string | undefined {
   const address = getUcpBalancerAddress(requested.topology)
@@ -128,8 +130,8 @@ function findUcpBalancerAddressSafeForLogins({ requested, facts }: DtrContext): 
 }
 
 /**
- * Makes the installer use UCP's load balancer if all replicas can reach it.
- * This is decided at run time, as earlier steps may repair UCP.
+ * Wraps a command of DTR's installer, so that it uses UCP's load balancer if all DTR replicas can reach that load balancer.
+ * The choice is made when the command runs, because earlier steps may repair UCP.
  */
 function wrapInstallerToTryUcpBalancerFirst(context: DtrContext, installerCommand: Command): Command {
   const address = findUcpBalancerAddressSafeForLogins(context)

@@ -96,7 +96,7 @@ function checkUnknownMembers(observed: ObservedDtr): readonly Finding[] {
     findings.push(createFinding('RB0893', path, message, help))
   }
   const stoppedEngineHosts = hostsWithStoppedEngine(observed, facts)
-  // If no disk holds a replica, there are no members to report, and the restore of DTR will start the engines.
+  // If no host has a replica on its disk, there is nothing to report. Restoring DTR will start Docker on the stopped hosts.
   const mayExist =
     installed.length > 0 || stoppedEngineHosts.some(host => mayHaveReplicaOnStoppedEngine(facts, host))
   if (allowsRemovingMembers(topology) && stoppedEngineHosts.length > 0 && mayExist) {
@@ -164,7 +164,7 @@ function checkShrinkToOneReplica({ dtr, changes }: ObservedDtr): readonly Findin
 
 /** Reports the first planned step that is unsafe, given the health that DTR is expected to have when that step starts. */
 export function checkForbiddenSteps({ topology, changes, facts }: ObservedDtr): readonly Finding[] {
-  // Skip steps on unreachable hosts, because those steps never run.
+  // Ignore the steps for unreachable hosts, since they will never run.
   const isAnswered = (query: FactRef): boolean => lookUpAnswer(query, facts) !== undefined
   const steps = convergeDtr({ topology, facts, after: [] }).filter(
     ({ host }) => isAnswered(engineQuery(topology, host)) || isAnswered(dtrReplicaQuery({ host })),
@@ -175,7 +175,7 @@ export function checkForbiddenSteps({ topology, changes, facts }: ObservedDtr): 
       // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
       const reported = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : forecast
-      // The registry may be installed on the hosts that were not read.
+      // If we found no DTR but could not query some hosts, DTR may still be installed there, so its state is unknown.
       const verdict =
         reported === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : reported
       const finding = createFinding(

@@ -95,7 +95,7 @@ function buildAwaitPushRefusalStep(context: DtrContext, replica: ReplicaSpec, cl
 
 /**
  * Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again.
- * @param moved the checks that must still pass if this plan has copied the images, however long ago
+ * @param moved set if this plan has copied the images: checks that the copy is still complete, since it may be old by now
  */
 function buildMigrateStorageStep(
   context: DtrContext,
@@ -120,7 +120,8 @@ function buildMigrateStorageStep(
   const { leaves, ...defaults } = reconfigureStepDefaults(context, needs)
   return {
     ...defaults,
-    // An object store is switched through DTR's API, which leaves the address for logins as it is.
+    // `leaves` tells the planner that `reconfigure` resets the UCP address that DTR uses for logins.
+    // That does not happen for an object store, because we switch to it through DTR's API instead.
     ...(leaves && !objectStoreOp && { leaves }),
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
@@ -153,7 +154,7 @@ export function buildObjectStoreSwitchOp({ topology, ucp, contactReplica }: DtrC
   return settings && buildSetStorageOp(ucp, contactReplica, settings)
 }
 
-/** Replaces the `storage` section of DTR's settings, and keeps the tags. */
+/** Replaces the `storage` section of DTR's settings through DTR's API, in a way that preserves the image tags. */
 export function buildSetStorageOp(ucp: UcpSpec, replica: ReplicaSpec, settings: readonly Value[]): Op {
   const argv = ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(replica.httpsPort)]
   const stdin = { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), ...settings, '\n'] }
@@ -169,13 +170,14 @@ function buildNoNewDamageCheck(context: DtrContext): Check {
 }
 
 /**
- * Checks the sample images after a move.
- * Clients may push for hours during the copy, so the sample can differ from that at planning time.
+ * Builds the check that a sample of the images still has all its layers after the move to a new storage.
+ * Clients may push for hours during the copy, so the sample can contain other images than it did at planning time.
  */
 function buildIntactAfterMoveCheck(context: DtrContext): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
   const sample = lookUpAnswer(query, context.facts)
-  // A busy DTR may time out. Assume then that its images are intact, so that the plan stays the same and still has a check.
+  // The query for the sample may time out on a busy DTR. In that case, assume that all images were intact. A timeout then does
+  // not change the plan, and the images are still checked after the move.
   const hadBrokenImagesAlready = sample !== undefined && !sample?.whole
   if (hadBrokenImagesAlready) return buildNoNewDamageCheck(context)
   const allSampledImagesIntact = { whole: true }

@@ -13,7 +13,7 @@ export function checkRegistryOnUnlistedNodes(observed: ObservedDtr): readonly Fi
   const { topology, ucp, changes, facts } = observed
   const doesAnyReplicaAnswer = changes.membership.database !== 'silent'
   if (doesAnyReplicaAnswer || changes.membership.installed.length > 0) return []
-  // If a DTR replica exists on a host whose Docker Engine is stopped, RB1101 already reports it. Do not report it twice.
+  // If a DTR replica exists on a host where Docker is stopped, `checkStoppedEngines` already reports it. Do not report it twice.
   if (findInstalledReplicas(topology, facts).length > 0) return []
   const givenUpIds = findNodesToRemove(topology, facts).flatMap(({ id, alive }) => (alive ? [] : id))
   const unlistedNodes = listSwarmNodes(ucp, facts).filter(

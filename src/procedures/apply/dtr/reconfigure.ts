@@ -94,7 +94,8 @@ export function planPortChanges(context: DtrContext): readonly Step[] {
       },
     }
     const flags = buildPortFlags(replica)
-    // This step writes the load balancers' whole configuration, so their own steps may have nothing left to do.
+    // This step rewrites the whole configuration of the load balancers.
+    // Tell the planner about the effects, since the later load balancer steps may then have nothing left to do.
     const leaves = [...listLoginsBypassBalancerChecks(context.requested), ...listRouteOpenChecks(topology)]
     return {
       ...reconfigureStepDefaults(context, []),
@@ -111,7 +112,8 @@ export function planPortChanges(context: DtrContext): readonly Step[] {
         { await: [{ ...dtrPingQuery(replica), is: { code: 200 } }], withinSeconds: 600 },
         ...buildReloadAndEnableOps(interimTopology, facts, replica.host),
       ],
-      // The load balancer has its final configuration only after the last port change, so only that step checks it.
+      // The load balancer's configuration is not final until the last replica has changed its ports, so the earlier steps do not
+      // check that configuration.
       goal: [
         ...buildReplicaUpChecksAllowingUpgrade(context, replica),
         ...buildBackInLoadBalancerChecks(topology, facts, replica.host, ['dtr']),

@@ -1,4 +1,7 @@
-/** DTR's installer registers DTR with UCP at its end, after which every node trusts DTR's CA. A `reconfigure` does the same. */
+/**
+ * At the end of an install, DTR's installer registers DTR with UCP, which makes every node trust DTR's CA.
+ * If that registration is missing, this file makes up for it with DTR's `reconfigure` command, which also registers DTR.
+ */
 import { isAccepted } from '../../../compile/accept.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Step, StepId } from '../../../plan/step.ts'

@@ -92,8 +92,8 @@ function buildNotMemberCheck(context: DtrContext, id: string): Check {
 }
 
 /**
- * Removes only the ids that DTR still lists.
- * An earlier call may have removed some before it failed, and DTR may reject their ids.
+ * Builds a `remove` command that leaves out the replicas that DTR no longer lists.
+ * An earlier attempt may have removed some replicas before it failed, and DTR may reject the ids of replicas that are gone.
  */
 function buildRepeatableRemoveCommand(context: DtrContext, ids: readonly string[]): Command {
   const { installer, contactReplica } = context
@@ -103,7 +103,10 @@ function buildRepeatableRemoveCommand(context: DtrContext, ids: readonly string[
   return wrapCommandInScriptWithAdminLogin(context, guard, command)
 }
 
-/** Goals are checked again at the end of the run. By then, a replica that the playbook still lists has joined again. */
+/**
+ * Lists the checks that confirm a replica's removal. They run again at the end of the whole run. A replica that is still in the
+ * playbook will have rejoined by then, so for such a replica they also accept a healthy member.
+ */
 function buildRemovalGoal(context: DtrContext, member: ObservedMember): readonly Check[] {
   const willRejoin = hasId(context.dtr.replicas, member.id)
   if (!willRejoin)

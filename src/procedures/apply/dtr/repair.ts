@@ -15,7 +15,10 @@ import {
 import { withSkipOnceGoalHolds } from './selfRecovery.ts'
 
 const REPAIRED_DTR_WAIT_SECONDS = 300
-/** Logins through the balancer usually work again with the database. The wait for that is short, since clients are waiting too. */
+/**
+ * How long to wait for logins to recover by themselves after the emergency repair. If DTR reaches UCP through a load balancer,
+ * they usually do once DTR's database is back. The wait is short, because clients cannot log in meanwhile.
+ */
 const LOGIN_RECOVERY_SECONDS = 20
 
 /**
@@ -41,7 +44,9 @@ function buildRestoreLoginsAfterRepairStep(context: DtrContext, needs: readonly 
   return withShortWaitForSelfRecovery(skippable, LOGIN_RECOVERY_SECONDS)
 }
 
-/** Runs DTR's emergency repair, and waits for nothing but the database. */
+/**
+ * Builds a step that runs DTR's emergency repair and waits until the database has a quorum. It does not wait for logins to work.
+ */
 export function buildDatabaseRepairStep(context: DtrContext): Step {
   const { contactReplica: survivor, installer } = context
   const onlySurvivorSeesMajority = installer.dtr.replicas.map(replica => ({

@@ -35,7 +35,8 @@ export function buildStartContainersStep(
     during: [],
     run: [execOp(['sh', '-c', startScript, 'runbook-dtr-start', replica.id], 300)],
     goal: [{ ...dtrReplicaQuery(replica), is: { [replica.id]: { running: true } } }],
-    // The wait is short: if the outcome of a start is unknown, repeating it is faster than waiting for it.
+    // If a run is interrupted during this step, the resumed run waits this long for the replica before it repeats the start.
+    // Keep this short, because starting the replica again is faster than waiting.
     withinSeconds: 45,
     risk: 'none',
     inDoubt: 'repeat',

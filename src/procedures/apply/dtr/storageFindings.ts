@@ -106,7 +106,8 @@ function reportOtherStorage(
 }
 
 function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts): readonly Finding[] {
-  // Any replica may be chosen to copy the images, and only the chosen one has been queried.
+  // The plan chooses one replica to copy the images.
+  // Only that replica has been queried, so it is safe to go through all replicas.
   return dtrTopology.dtr.replicas.flatMap(replica => {
     const answer = lookUpAnswer(queryMovedImages(dtrTopology, replica, target), facts)
     return checkStorageMove('RB0859', replica.host, target, answer)
@@ -114,8 +115,8 @@ function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: 
 }
 
 /**
- * Returns the settings that show which storage DTR uses, even while logins fail.
- * Ignores a failing storage unless `moveImages` is set.
+ * Returns the DTR settings that show which storage is in use, even while DTR's logins are failing.
+ * Replicas that report a broken storage are not asked, unless the playbook sets `moveImages`.
  */
 export function findSettingsOfStorageThatDtrUses(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
@@ -139,7 +140,10 @@ function reportsWorkingStorage(replica: ReplicaSpec, facts: Facts): boolean {
   return !!isDatabaseUp && (healthy === true || failsOnlyAtLogins)
 }
 
-/** Finds the export in the replicas' NFS volumes, if none has the playbook's. This works while DTR cannot report its settings. */
+/**
+ * Returns the NFS export that the DTR replicas have mounted, if it is not the export in the playbook.
+ * The export is read from the replicas' Docker volumes, so this works even while DTR's API is down.
+ */
 export function findMountedNfsExportNotInPlaybook({ topology, dtr }: DtrTopology, facts: Facts) {
   const target = topology.storage
   if (target.kind !== 'nfs') return undefined
@@ -149,7 +153,8 @@ export function findMountedNfsExportNotInPlaybook({ topology, dtr }: DtrTopology
     const storage = { kind: 'nfs', url: assumeSameServerIfNotComparable(url, target.url) }
     return [{ host: replica.host, storage }]
   })
-  // A replica that was removed before a move of the storage still has the old export, so one match is enough.
+  // If any replica mounts the playbook's export, report no difference.
+  // Another replica may still have the old export because it was removed from DTR before the storage moved.
   return mounts.some(({ storage }) => isSameStorageLocation(target, storage)) ? undefined : mounts[0]
 }
 
@@ -166,7 +171,7 @@ function assumeSameServerIfNotComparable(mountedUrl: string, playbookUrl: string
 /** Reports DTR replicas whose removal would delete images that exist only on their local disk. */
 export function checkLocalImageLoss(changes: DtrChanges): readonly Finding[] {
   const { membership, settings } = changes
-  // Ignore replicas whose host is lost, because the images on that host are gone already.
+  // Ignore a replica whose host is lost. Its images are already gone, so removing the replica deletes nothing more.
   const members = [
     ...changes.unhealthyToRemove,
     ...changes.blockingMembers,

@@ -27,8 +27,8 @@ import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigu
 const section = "Another authority for UCP's certificates"
 
 /**
- * Returns the context for steps that precede all port changes, and so address the members as they are now.
- * @param haveOthersJoined true to include the replicas that the plan joins
+ * Returns a context with the replicas and HTTPS ports that DTR has right now, for steps that run before any port is changed.
+ * @param haveOthersJoined true to also include the new replicas that this plan adds
  */
 function viewDtrAsItRunsNow(context: DtrContext, haveOthersJoined = false): DtrContext | undefined {
   const { requested: playbook, facts, changes } = context
@@ -45,8 +45,8 @@ function viewDtrAsItRunsNow(context: DtrContext, haveOthersJoined = false): DtrC
 }
 
 /**
- * Points a healthy DTR directly at one manager, before a manager with a different CA joins and gets logins from the load
- * balancer.
+ * DTR trusts a single UCP CA. If a manager with a different CA joins, the logins that the load balancer sends to that manager
+ * fail. This plans a step before the join that points a healthy DTR directly at one manager.
  */
 export const planLoginsAheadOfJoins: StepPlanner = ({ topology, facts, after }) => {
   const dtrTopology = asDtrTopology(topology)
@@ -60,8 +60,9 @@ export const planLoginsAheadOfJoins: StepPlanner = ({ topology, facts, after }) 
 }
 
 /**
- * Plans the steps that keep DTR's logins working while the load balancer address that DTR uses for UCP goes away.
- * @param prefersJoinsFirst true if a restart before the joins would cost the database its quorum
+ * Plans the steps that keep DTR's logins working when the load balancer stops serving the UCP address that DTR uses.
+ * @param prefersJoinsFirst true if new replicas should join first, because restarting a replica now would cost DTR's database its
+ * quorum
  */
 export function planLoginsAwayFromOldBalancerAddress(
   context: DtrContext,
@@ -69,14 +70,15 @@ export function planLoginsAwayFromOldBalancerAddress(
 ): { readonly beforeJoins: readonly Step[]; readonly afterJoins: readonly Step[] } {
   const { requested: playbook, facts } = context
   const danger = findDangerToLoginAddress(playbook, facts)
-  // If the address stays the same, it must be failing already.
-  // Fix the logins first then, or a new replica would not become healthy.
+  // If DTR's address for UCP is not changing, we got here because that address is already failing.
+  // In that case, fix the logins before any join, or the new replica would not become healthy.
   const doesAddressChange =
     findBalancerAddressUsedForLogins(playbook, facts) !== getUcpBalancerAddress(playbook.topology)
   const joinsFirst = prefersJoinsFirst && doesAddressChange
   const runningDtr = danger && viewDtrAsItRunsNow(context)
   if (!runningDtr) return { beforeJoins: [], afterJoins: [] }
-  // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
+  // The logins may already be broken when DTR's steps begin.
+  // UCP's steps run earlier, and may have replaced UCP's certificate or reloaded the load balancer.
   const repairLoginsIfBroken = buildFixLoginsStep(runningDtr, [])
   const willOldAddressStillAnswer = danger === 'stays-open-under-new-name'
   if (willOldAddressStillAnswer) return { beforeJoins: [repairLoginsIfBroken], afterJoins: [] }
@@ -123,7 +125,10 @@ function buildBypassBalancerStep(context: DtrContext): Step {
   return withSkipOnceChecksPass(step, [backAtBalancerCheck], facts)
 }
 
-/** Skips a temporary switch of DTR's logins once the checks pass. The plan's last `reconfigure` reverses such a switch. */
+/**
+ * Makes a step that temporarily redirects DTR's logins skip itself once `checks` pass.
+ * The plan's last `reconfigure` reverses the redirection, and the step must not look unfinished after that.
+ */
 function withSkipOnceChecksPass(step: Step, checks: readonly Check[], facts: Facts): Step {
   return checks.every(check => checkHolds(check, facts)) ? step : { ...step, onlyFor: checks }
 }
@@ -152,7 +157,8 @@ function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousM
     run: buildSwitchOps({ manager, ucpAddress }),
   }
   const undo = backToManager || backToBalancer
-  // An undo has no preconditions, so check first that the replicas run. Otherwise it would wait ten minutes for a stopped one.
+  // A rollback does not check a step's preconditions, so it begins with its own check that the replicas are running.
+  // Otherwise it would wait ten minutes for a stopped replica.
   const running = context.changes.membership.installed
     .filter(({ id }) => hasId(context.dtr.replicas, id))
     .map(one => ({ ...dtrReplicaQuery(one), is: { [one.id]: { running: true } } }))

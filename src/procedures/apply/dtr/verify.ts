@@ -6,7 +6,7 @@ import { DTR_SECTION } from './preconditions.ts'
 /** Builds DTR's last step, which waits until the cluster has exactly the playbook's replicas and all are healthy. */
 export function buildVerifyClusterStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { contactReplica, dtr, changes } = context
-  // A recovery keeps the members that have left the playbook.
+  // A recovery does not remove the replicas that are no longer in the playbook, so expect them in the cluster too.
   const unlisted = changes.membership.members.filter(member => changes.unlistedReplicas.includes(member))
   const goal = [buildClusterHealthyCheck(context, contactReplica, [...dtr.replicas, ...unlisted])]
   return {

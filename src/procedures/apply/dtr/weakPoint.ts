@@ -38,7 +38,8 @@ export function leadsToOtherUcp(dtrTopology: DtrTopology, address: string, facts
   const { ofManagers, viaBalancer } = listCaQueries(dtrTopology, address)
   const managerCas = ofManagers.map(query => lookUpAnswer(query, facts))
   const isAnyManagerSilent = managerCas.includes(undefined)
-  // With the playbook's own certificates, a manager that is about to leave may still have the former CA.
+  // While the plan replaces UCP's certificates, an unknown CA proves nothing.
+  // The load balancer may have sent us to a manager that is about to be removed and still has the old CA.
   if (isAnyManagerSilent || willChangeCertificate(dtrTopology, facts)) return false
   const isCaOfOtherUcp = (pem: string): boolean => !managerCas.some(ca => ca?.pem.trim() === pem)
   return viaBalancer.flatMap(query => lookUpAnswer(query, facts)?.pem ?? []).some(isCaOfOtherUcp)

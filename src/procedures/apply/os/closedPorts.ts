@@ -29,8 +29,8 @@ export function listZoneQueries(topology: Topology, facts: Facts): readonly Fact
 }
 
 /**
- * Returns the firewalld zone that applies to a connection, unless it is the default route's zone, which `firewall` steps use
- * anyway.
+ * Returns the firewalld zone that applies to a client's connections to the host.
+ * Returns undefined if that is the zone of the default route, since the playbook's `firewall` steps use that zone by default.
  */
 export function findNonDefaultFirewalldZone(
   topology: Topology,
@@ -45,7 +45,10 @@ export function findNonDefaultFirewalldZone(
   return zone && zone !== zoneOfDefaultRoute ? zone : undefined
 }
 
-/** True if a `firewall` step for `zoneOfRule` applies to this client's connections. Undefined means the default route's zone. */
+/**
+ * True if a port that a `firewall` step opens in the firewalld zone `zoneOfRule` is open to this client.
+ * If `zoneOfRule` is undefined, the zone of the default route is used.
+ */
 export function doesFirewallRuleZoneCoverClient(
   topology: Topology,
   facts: Facts,
@@ -67,7 +70,10 @@ export function formatFirewallAction(ports: readonly string[], zone: string | un
 
 type FirewallQuery = ReturnType<typeof listFirewallQueries>[number]
 
-/** Groups a host's closed ports by firewalld zone, with VRRP apart. Leaves out those that a `firewall` step of the playbook opens. */
+/**
+ * Lists the firewall rules that a host is missing: for each firewalld zone, one rule for the blocked ports and one for VRRP.
+ * Ports that a `firewall` step in the playbook will open are left out.
+ */
 function listRulesToAdd(topology: Topology, facts: Facts, query: FirewallQuery) {
   const { host } = query
   const closed = lookUpAnswer(query, facts)?.closed ?? []

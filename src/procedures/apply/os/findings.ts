@@ -128,7 +128,7 @@ interface ClockOffset {
 function readClockOffset(host: HostName, facts: Facts): readonly ClockOffset[] {
   const reading = lookUpAnswer(factQuery(clockFact, host), facts)
   if (!reading) return []
-  // Without the times of the query, the hosts' clocks are compared directly.
+  // If we do not know when the query was sent and answered, use zero for both. This compares the hosts' clock readings directly.
   const { epochSeconds, askedMs = 0, answeredMs = 0 } = reading
   return [{ host, minSeconds: epochSeconds - answeredMs / 1000, maxSeconds: epochSeconds - askedMs / 1000 }]
 }

@@ -16,7 +16,10 @@ interface KnownAddress {
   readonly knownBy: string
 }
 
-/** Warns of each host that the swarm or a balancer knows at another address than the playbook. */
+/**
+ * Warns about hosts whose address in the playbook differs from their address in the swarm or in a load balancer. runbook treats
+ * such a host as a machine that has been replaced.
+ */
 export function reportReplacedMachines(topology: Topology, facts: Facts): readonly Finding[] {
   const known = [...listBalancedAddresses(topology, facts), ...listStaleNodeAddresses(topology, facts)]
   const findings = new Map<HostName, Finding>()
@@ -31,8 +34,8 @@ export function reportReplacedMachines(topology: Topology, facts: Facts): readon
 }
 
 /**
- * Lists the addresses of swarm nodes whose host now has another node id, or none.
- * Current nodes are skipped, because the swarm may know them by the address of another interface.
+ * Lists the addresses of stale swarm nodes, which means that the host with that name now has another node id or is in no swarm.
+ * Other nodes are skipped, because the swarm may know a host by the address of a different network interface.
  */
 function listStaleNodeAddresses(topology: Topology, facts: Facts): readonly KnownAddress[] {
   const spec = getClusterSpec(topology)

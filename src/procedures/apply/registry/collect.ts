@@ -47,7 +47,8 @@ export function planGarbageCollection(context: Context, untagged: boolean): read
   const members = listMembersInClosingOrder(context, registry)
   // Garbage collection cannot finish if a host has no registry, so check all hosts before restarting any.
   const areInstalled = registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: {} }))
-  // A host that has only the package would restart with the package's own unit, and serve clients without the registry's secret.
+  // A host may have the registry package installed without having been set up by runbook.
+  // A restart would start the package's own systemd unit there, which serves clients without the registry's shared secret.
   const areSetUp = listMembersNotSetUp(context.topology, context.facts).map(host => ({
     ...hasPlaybookRegistryQuery(context.topology, host),
     is: true,
@@ -63,8 +64,8 @@ export function planGarbageCollection(context: Context, untagged: boolean): read
 }
 
 /**
- * Orders the hosts for the restart into read-only mode, which even an up-to-date host needs.
- * Hosts that are down come first, so that they can serve while the others restart.
+ * Returns all registry hosts, even those that are up to date, in the order in which they restart into read-only mode.
+ * Hosts that are down come first, so that they can serve clients while the remaining hosts restart.
  */
 export function listMembersInClosingOrder(
   { topology, facts }: Context,
@@ -92,7 +93,10 @@ export function buildReadOnlyModeCheck(spec: RegistrySpec, host: HostName, readO
   return { ...registryMemberQuery(spec, host), is: { loaded: true, readOnly, serves: true } }
 }
 
-/** Builds the restart of a member in or out of read-only mode. `configure` puts the mode into its configuration. */
+/**
+ * Builds the restart that switches read-only mode on or off on one registry host.
+ * @param configure the operations and checks that write the new mode into the host's configuration file
+ */
 export function buildModeRestart(
   spec: RegistrySpec,
   host: HostName,
@@ -109,8 +113,9 @@ export function buildModeRestart(
 }
 
 /**
- * Builds the step that makes a host read-only.
- * @param ownRestart replaces the default restart, which uses the playbook's configuration
+ * Builds the step that restarts the registry on a host in read-only mode.
+ * By default, the step rewrites the host's configuration file from the playbook.
+ * @param ownRestart builds a restart to use instead of that default
  */
 export function refusePushesStep(
   context: Context,
@@ -119,7 +124,8 @@ export function refusePushesStep(
   ownRestart?: (isReadOnly: boolean) => Change,
 ): Step {
   const { topology, facts } = context
-  // This restart writes no new secret, so the members with the old one stay in service.
+  // A restart normally takes the hosts that have an outdated shared secret out of the load balancer.
+  // This restart does not change the secret, so those hosts can stay in service.
   const order = listMembersInClosingOrder(context, spec).map(member => ({
     ...member,
     hasOldSecret: false,

@@ -36,8 +36,8 @@ export const convergeRegistry: StepPlanner = context => {
   const restarts = order.map(({ host }, i) => {
     const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order })
     if (host !== firstToRestart) return step
-    // After a move, do not require the other hosts to be in service: this step drains them, so a retry would fail.
-    // The move has checked them.
+    // After the images were copied to a new storage, do not require the other hosts to be in the load balancer. This step takes
+    // them out, so a retry would fail that check. The steps that copied the images have already checked those hosts.
     if (move) return { ...step, requires: buildCopyIsStillCurrentChecks(registry, move, host) }
     const switchChecks = buildImagesAreCopiedChecks(topology, registry, facts, order)
     return { ...step, requires: [...step.requires, ...switchChecks] }

@@ -68,7 +68,8 @@ function reportReadOnlyRegistry(spec: RegistrySpec, facts: Facts, host: HostName
 function reportTakenRegistryPort(spec: RegistrySpec, facts: Facts, host: HostName): readonly Finding[] {
   const listener = lookUpAnswer(listenerQuery(host, spec.port), facts)
   if (!listener || listener.unit === REGISTRY_UNIT) return []
-  // A containerized registry runs outside its systemd unit's control group, so recognize it by port and program name.
+  // If our registry runs in a container, its process does not belong to our systemd unit.
+  // Recognize it by its port and program name instead.
   const isOwnRegistry =
     lookUpAnswer(runningQuery(spec, host), facts)?.port === spec.port && listener.program.includes('registry')
   if (isOwnRegistry) return []

@@ -79,11 +79,12 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const prepareStorageOps = buildPrepareStorageOps(topology, spec)
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
-  // If the port or scheme changes and no load balancer is running, clients cannot find the new endpoint.
+  // If the registry's port or scheme changes, a running load balancer hides that from clients.
+  // Without one, clients lose the registry.
   const changesEndpoint = current?.oldEndpoint !== undefined
   const losesClients = changesEndpoint && balancers.putBack.length === 0
-  // A former balancer does not learn the new endpoint either.
-  // It may still hold the shared address, and reach a host that the current balancers report as down.
+  // A host that used to be a load balancer is not told the new port or scheme.
+  // It may still hold the shared IP address, and send clients to a registry host that the current load balancers report as down.
   const leavesFormerBalancer = changesEndpoint && hasFormerBalancer(context)
   const interruptsClients =
     current?.state === 'serving' &&
@@ -91,7 +92,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
       hasIncompatibleSettings(spec, current) ||
       Boolean(remount) ||
       losesClients)
-  // A member that counts as out of service, say after an interrupted restart, may be the only one that clients still reach.
+  // A host can count as out of service and still be the only host that clients reach, for example after an interrupted restart.
+  // Restarting that host interrupts the clients.
   const serves = (name: HostName) => lookUpAnswer(registryMemberQuery(spec, name), facts)?.serves === true
   const getsClients = (name: HostName) =>
     serves(name) &&
@@ -100,14 +102,14 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     current?.state === 'out' &&
     previous === undefined &&
     [serves, getsClients].some(test => spec.hosts.filter(test).join() === host)
-  // A host that is out of service restarts first.
-  // It may return with a secret or storage that the serving or unreachable hosts lack.
+  // A host that is out of service is restarted first. It may come back with a new secret or storage that the other hosts, whether
+  // serving or unreachable, do not have yet. That can disturb clients.
   const isAnySilent = order.some(({ state }) => state === 'unknown')
   const returnsIncompatible =
     previous === undefined &&
     order.some(one => (one.state === 'serving' || isAnySilent) && hasIncompatibleSettings(spec, one))
-  // True if this is the first restart, and the balancers send clients only to this host or to former hosts, which this step
-  // drops.
+  // The first restart also interrupts clients if the load balancers have no other host to send them to.
+  // Hosts that were removed from the playbook do not count, because this step drops them from the load balancers.
   const inPool = listPoolEntries(topology, facts, 'registry').flatMap(one =>
     one.mayGetClients ? one.host : [],
   )
@@ -166,8 +168,9 @@ function hasFormerBalancer({ topology, facts }: Context): boolean {
 }
 
 /**
- * If no load balancer has answered, none would learn of a new port, scheme or pool.
- * The step then requires the balancers to run, so that `--without` postpones it.
+ * If none of the load balancers is reachable, we cannot tell them about a new port, scheme or list of registry hosts.
+ * In that case, this returns preconditions that the load balancers are running.
+ * A run that leaves out the load balancers with `--without` then postpones the restart too.
  */
 function listChecksThatSilentBalancersRun({ topology, facts }: Context): readonly Check[] {
   const spec = findManagedBalancer(topology)
@@ -225,7 +228,10 @@ function buildInstallFilesOps(context: Context, spec: RegistrySpec, host: HostNa
   return ops
 }
 
-/** @param endpoint the port and scheme to push to, if not the playbook's */
+/**
+ * Builds the operation that pushes a test image to the registry on `host`.
+ * @param endpoint the port and scheme to push to; defaults to those in the playbook
+ */
 export function buildPushTestImageOp(
   topology: Topology,
   spec: RegistrySpec,

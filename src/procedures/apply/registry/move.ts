@@ -20,7 +20,7 @@ import { MOVE_GROUP, planStorageMove } from '../storage/move.ts'
 import { buildReadOnlyModeCheck, buildModeRestart, refusePushesStep } from './collect.ts'
 import { RESTART_SECONDS } from './member.ts'
 
-/** A move of the images to `target`, which the member `host` carries out. */
+/** Says which registry host copies the images to a new storage (`target`). */
 export interface Move {
   readonly host: HostName
   readonly target: DirectStorage
@@ -51,7 +51,10 @@ export function explainWhyRegistryCannotMoveImages(
   return `pushes to ${names} cannot be paused. Apply the playbook with the previous 'storage' first, then change the storage alone`
 }
 
-/** Returns the move that the playbook asks for, if one is due and possible. */
+/**
+ * Returns which host must copy the images to which new storage.
+ * Returns undefined unless the playbook sets `moveImages`, the storage has changed, and the copy is possible.
+ */
 export function findPendingStorageMove(
   topology: Topology,
   spec: RegistrySpec,
@@ -65,7 +68,10 @@ export function findPendingStorageMove(
   return { host: source.host, target }
 }
 
-/** Plans the steps that precede the storage switch. Each host pauses pushes by restarting in read-only mode. */
+/**
+ * Plans the steps that copy the images before the registry switches to a new storage.
+ * To pause pushes for the final copy, each host restarts in read-only mode.
+ */
 export function planImageMove(
   context: Context,
   spec: RegistrySpec,
@@ -73,7 +79,8 @@ export function planImageMove(
   move: Move,
   needs: readonly StepId[],
 ): readonly Step[] {
-  // The hosts keep their settings during these restarts, so the balancers must not separate old and new hosts as in the switch.
+  // During the later switch, the load balancers must not mix hosts on the old storage with hosts on the new storage.
+  // That is not needed here, because these restarts leave every host on the old storage.
   const balancersOf = (host: HostName) =>
     planBalancerOpsForMemberRestart(context.topology, spec, context.facts, [], host)
   const restart = (host: HostName, isReadOnly: boolean): Change => {
@@ -86,8 +93,8 @@ export function planImageMove(
       ...move,
       source: getCopySource(spec),
       nothingMissingCheck: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
-      // A lane runs these steps one at a time.
-      // A fixed order would not do: a resume must begin with the step whose outcome is unknown.
+      // These steps share a lock (`lane`), so they run one at a time in any order.
+      // A fixed order would not work, because a resumed run must begin with whichever step was interrupted.
       pausePushSteps: order.map(({ host }) => ({
         ...refusePushesStep(context, spec, host, isReadOnly => restart(host, isReadOnly)),
         lane: MOVE_GROUP,
@@ -96,7 +103,8 @@ export function planImageMove(
       resumePushSteps: order.map(({ host }, i) => ({
         ...stepDefaults,
         ...restart(host, false),
-        // The ids are numbered, because a cleanup runs steps of the same name in parallel, which would restart all hosts at once.
+        // These steps run as cleanup after a failure, and cleanup steps with the same name run in parallel.
+        // Number the names, so that the hosts do not all restart at once.
         id: `registry.reopen-${i + 1}@${host}`,
         kind: 'registry.reopen',
         title: `Have ${host} take pushes into the old storage again`,
@@ -108,7 +116,10 @@ export function planImageMove(
   )
 }
 
-/** Builds the checks that must still pass when the first member switches, however long ago the last copy was. */
+/**
+ * Builds the checks that the old storage is still read-only and that the new storage has all images.
+ * They run just before the first host switches to the new storage, because the copy may have finished long before.
+ */
 export function buildCopyIsStillCurrentChecks(
   spec: RegistrySpec,
   { host: copyingHost, target: newStorage }: Move,

@@ -29,7 +29,8 @@ export const pruneMembers: StepPlanner = context => {
   const folder = getStorageFolder(topology.storage)
   const hostsWithMarker = findFormerRegistryHosts(topology, facts)
   const member = topology.registry?.hosts[0]
-  // A member that is a new machine cannot read the storage before this plan has set it up.
+  // A newly added registry host cannot read the storage until this plan has set it up.
+  // We then do not know which marker files the storage contains.
   const areMarkersUnread = listStorageMarkerFileQueries(topology).some(
     query => lookUpAnswer(query, facts)?.unreadable !== undefined,
   )
@@ -54,7 +55,10 @@ export const pruneMembers: StepPlanner = context => {
   })
 }
 
-/** If the storage has the marker of a host that the playbook lacks, the record tells whether that host was given up. */
+/**
+ * The storage may contain the marker file of a host that is not in the playbook. In that case, this returns the queries for the
+ * cluster description that the hosts store, which says whether that host was declared lost.
+ */
 export function listGivenUpMemberQueries(topology: Topology, facts: Facts) {
   const marked = findHostsWithStorageMarker(topology, facts) ?? []
   const hasLeftPlaybook = marked.some(host => !Object.hasOwn(topology.hosts, host))
@@ -66,7 +70,8 @@ export const forgetGivenUpMembers: StepPlanner = ({ topology, facts, after }) =>
   const { name, givenUp = [], registry, storage } = topology
   const [folder, host] = [getStorageFolder(storage), registry?.hosts[0]]
   if (folder === undefined || host === undefined) return []
-  // A restore after the loss of all hosts gives machines up without knowing their successors.
+  // `givenUp` has just the lost machines whose replacements are known. A restore after the loss of all hosts declares machines
+  // lost without knowing their replacements, so also read the list of lost machines that the hosts store.
   const machines = [...givenUp, ...listMachinesGivenUp(topology, facts)]
   const gone = [...machines.map(one => one.name), ...listDeadRegistryHostsToPrune(topology, facts)]
   const isGivenUp = (old: HostName) => gone.includes(old) && !registry?.hosts.includes(old)
@@ -81,7 +86,7 @@ export const forgetGivenUpMembers: StepPlanner = ({ topology, facts, after }) =>
       host,
       needs: after,
       run: [registryScriptOp(deleteMarkerScript, 'unmark', [path])],
-      // No check can test that a marker file is missing, so the step has no goal, and is planned only while a host sees the file.
+      // The step has no check for "already done". Instead, it is planned only while a host sees the marker file.
       goal: [],
       withinSeconds: 10,
       takes: { p50Seconds: 1, p90Seconds: 5 },

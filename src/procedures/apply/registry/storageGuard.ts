@@ -20,7 +20,10 @@ import { findPendingStorageMove, explainWhyRegistryCannotMoveImages, type Move }
 import { findLostStorage, reportLostStorage, hasLostOldStorage } from '../../../diagnosis/lostStorage.ts'
 import { findNewestImageLossNote } from '../../../diagnosis/imageLoss.ts'
 
-/** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
+/**
+ * Builds the checks that the new storage has all images, which must pass before the first registry host switches to it.
+ * Returns no checks if the playbook accepts losing the images.
+ */
 export function buildImagesAreCopiedChecks(
   topology: Topology,
   spec: RegistrySpec,
@@ -35,8 +38,9 @@ export function buildImagesAreCopiedChecks(
 }
 
 /**
- * Returns the old storages to compare with the new one. Skips a host that was down while the others switched away from a lost
- * storage: it simply switches too. If that storage returns, RB0560 reports its images.
+ * Returns the old storages whose images must also be in the new storage. If the old storage was lost, a host that was down may
+ * have missed the switch. That host is left out here, so it simply switches too. Should the lost storage come back,
+ * `runbook status` reports its images (RB0560).
  */
 function readStoragesToCompare(
   topology: Topology,
@@ -68,7 +72,8 @@ export function checkNoImagesAreLeftBehind(
   return sources.flatMap(({ host, oldStorage = '' }) => {
     const answer = target && lookUpAnswer(comparisonQuery(target, host), facts)
     const isOldEmpty = answer?.unreadable === undefined && answer?.files === 0
-    // An empty old storage may just be unmounted. It counts as copied only if the new storage has this host's marker file.
+    // An old storage that looks empty may just be unmounted.
+    // In that case, we believe that the images were copied only if the new storage contains this host's marker file.
     const isCopied =
       target !== undefined &&
       checkHolds(buildNewStorageHasAllImagesCheck(target, host, hasSwitched), facts) &&

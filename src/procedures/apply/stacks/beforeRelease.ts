@@ -23,25 +23,31 @@ import { listDatabases } from '../../../products/volumes/declared.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 
 export interface BeforeRelease {
-  /** Prompts that come before all other ops. A resume repeats a command that may already have run only if the user confirms. */
+  /**
+   * Questions for the user, asked before anything else runs.
+   * If an interrupted run may already have executed a command, the resumed run asks before it repeats that command.
+   */
   readonly questions: readonly Op[]
   readonly ops: readonly Op[]
   readonly notes: readonly string[]
   /** Each command as `SERVICE: COMMAND`. */
   readonly commands: readonly string[]
-  /** The full names of the new services that start before the commands. */
+  /** The new services, such as a database, that are started before the `beforeRelease` commands run. Named `STACK_SERVICE`. */
   readonly startedFirst: readonly string[]
-  /** The database services that are updated before the commands run. */
+  /** The existing database services that are updated before the `beforeRelease` commands run. */
   readonly changedFirst: readonly string[]
-  /** Checks that the commands have run for the services whose data was restored from a backup. */
+  /**
+   * After a restore has brought back older data, a service's `beforeRelease` command must run again.
+   * These checks pass once it has.
+   */
   readonly goal: readonly Check[]
 }
 
 type Service = StackObservation['services'][number]
 
 /**
- * Returns undefined if no command is due.
- * A command is due if its service gets new tasks, or if a restore has brought back older data.
+ * Plans the `beforeRelease` commands of a stack, or returns undefined if none has to run.
+ * A service's command has to run if the deployment replaces the service's tasks, or if a restore has brought back older data.
  */
 export function planBeforeRelease(
   topology: Topology,
@@ -54,7 +60,8 @@ export function planBeforeRelease(
     const text = formatCommandLine(command)
     if (!service || !(getsNewTasks(service) || ahead.includes(name))) return []
     const attempt = findLastAttemptOfCommand(releases ?? [], service, text)
-    // A command that has succeeded is not repeated, except by a new `apply` after a failed release.
+    // Do not repeat a command that has already succeeded.
+    // The exception is a new `runbook apply`, as opposed to a resumed run, after the release has failed.
     const isDone = attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailedSince)
     if (isDone && !ahead.includes(name)) return []
     const doubt =
@@ -116,7 +123,10 @@ export function listServicesAheadOfData(
   return Object.keys(beforeRelease).filter(service => isAheadOfData(releases ?? [], service))
 }
 
-/** Refuses an `--only` that skips a service's command while another, selected service gets the same new image. */
+/**
+ * Reports an error if `--only` would deploy a new image without running its `beforeRelease` command.
+ * This happens when two services share the image, and `--only` leaves out the service that has the command.
+ */
 export function checkSkippedCommands(
   topology: Topology,
   { spec, services, releases }: StackObservation,
@@ -147,18 +157,22 @@ const hasCommand = ({ beforeRelease = {} }: StackSpec, { name }: Service): boole
 export const formatCommandLine = (command: ReleaseCommand['command']): string =>
   typeof command === 'string' ? command.trim() : command.map(quote).join(' ')
 
-/** Also true for a new image on a service with zero replicas: no task restarts, but the service's command must still run. */
+/**
+ * True if the deployment creates the service, restarts its tasks, or changes its image.
+ * A new image counts even if the service has zero replicas, because its `beforeRelease` command must still run.
+ */
 function getsNewTasks({ before, wanted, difference, image }: Service): boolean {
   if (!before || !difference) return true
   const isImageNew = before.spec.TaskTemplate.ContainerSpec.Image !== image || before.digest !== wanted.digest
   return isImageNew || difference.restarts === true
 }
 
-/** The reasons that `beforeRelease.sh` records for a command that it has seen fail. */
+/** Matches the failure reason that `beforeRelease.sh` saves in a release when a command has definitely failed. */
 const COMMAND_FAILED_REASON = /^the command of service \S+ (has failed|was stopped)/
 
 /**
- * Finds the latest attempt to run this command in the service's new image, since the last release that succeeded or was undone.
+ * Finds the latest attempt to run this command with the service's new image.
+ * The search goes back no further than the last release that succeeded or was rolled back.
  */
 function findLastAttemptOfCommand(newestFirst: readonly Release[], service: Service, commandLine: string) {
   const newImage = getImageWithDigest(service.wanted)
@@ -175,7 +189,7 @@ function findLastAttemptOfCommand(newestFirst: readonly Release[], service: Serv
   return undefined
 }
 
-/** True if a service is yet to get an image for which its command has not succeeded. */
+/** True if a service is about to get a new image, and its `beforeRelease` command has not yet succeeded with that image. */
 export function isPreReleaseCommandDue({ spec, services, releases }: StackObservation): boolean {
   const releasesInEffect = (releases ?? []).filter(isInEffect)
   const withoutDigest = (image: string | undefined) => image?.split('@')[0]
@@ -187,8 +201,8 @@ export function isPreReleaseCommandDue({ spec, services, releases }: StackObserv
 }
 
 /**
- * True for a new service that a command may need, such as its database.
- * False if the service has the same image as the command, because it may need the command to run first.
+ * True if `service` is new and a `beforeRelease` command may depend on it, as a migration depends on its database.
+ * A service with the same image as the command does not count, because that service may itself need the command to run first.
  */
 function mayPreReleaseCommandNeed(service: Service, servicesWithCommand: readonly Service[]): boolean {
   const isNew = ({ before: deployedVersion }: Service): boolean => deployedVersion === undefined

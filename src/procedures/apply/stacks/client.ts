@@ -11,7 +11,8 @@ import { toClientNumber } from '../../../products/stacks/compose/readStack.ts'
 import { findValidStack, internSpecVariant, readComposeFiles } from '../../../products/stacks/declared.ts'
 
 /**
- * Returns the version of the Docker CLI that will deploy; undefined if unknown. An engine upgrade installs a CLI at least as new.
+ * Returns the version that the manager's Docker CLI will have when the stacks are deployed, or undefined if unknown.
+ * If the plan upgrades Docker Engine first, the CLI will be at least as new as the engine.
  */
 function findCliVersionAtDeployTime(topology: Topology, facts: Facts, manager: HostName): string | undefined {
   const installedVersion = lookUpAnswer(clientQuery(manager), facts)?.version
@@ -43,7 +44,10 @@ export function withCliVersionIfItAcceptsFiles(
   return findValidStack(topology, specForCli) ? specForCli : spec
 }
 
-/** Reports the Compose files that the manager's client refuses. While its version is unknown, the engine's is assumed, with a warning. */
+/**
+ * Reports errors in the Compose files that the manager's Docker CLI would reject.
+ * If the CLI's version is unknown, we assume that it matches the engine's version, and report warnings instead of errors.
+ */
 export function checkClient(
   topology: Topology,
   facts: Facts,

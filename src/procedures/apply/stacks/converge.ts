@@ -32,8 +32,9 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
     ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) => {
       if (rollbackTarget !== undefined) {
         const rollout = planStackRollback(topology, facts, spec, rollbackTarget)
-        // A restore moves a service to its volume without recording a release.
-        // Returning to the baseline's release would move it away again.
+        // If the Compose files have unapplied edits, repairs use the stack's deployed release (`spec.release`) instead.
+        // A restore may since have moved a service to the node with its volume, without creating a new release.
+        // Redeploying the release would move the service away again, so just wait for the services.
         if (spec.release !== undefined && rollout?.services.some(wouldMoveAwayFromItsVolume))
           return buildWaitStep(spec, rollout.tasksQuery)
         return rollout ? buildRolloutSteps(rollout) : []
@@ -52,7 +53,8 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
   const specs = { ...identifySpecs(services), ...mapValues(spec.stopped ?? {}, () => ({})) }
   const asWanted = { services: specs, missing: [], ...(isPruning && { extra: [] }) }
   const isAsWanted = matchesSubset(asWanted, live)
-  // A service that keeps its tasks and its digest needs no registry, so it can be scaled while that is down.
+  // If no image digest changes and no task restarts, the deployment does not need the image registry.
+  // This lets the user scale a service while the registry is down.
   const unresolved = services.filter(({ isUntold }) => isUntold)
   const isOffline =
     !isAsWanted &&
@@ -68,7 +70,7 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
     scaled.map(({ name }) => [name, { fact: queries.tasks, pick: `services.${name}.wanted` }]),
   )
   const beforeRelease = planBeforeRelease(topology, stack, pins)
-  // If the previous release was interrupted, the commands that it ran count as part of this one.
+  // If the previous release was interrupted, treat the `beforeRelease` commands that it ran as part of this release.
   const earlierCommands = (releases?.[0]?.outcome === 'unfinished' && releases[0].commands) || []
   return {
     ...{ spec, manager, tasks, releases, services, beforeRelease },
@@ -101,13 +103,15 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
 }
 
 /**
- * If the releases could not be read at planning time, as before a restore, checks at run time that the playbook's values do not
- * overwrite values that must be kept.
+ * Some variables must keep their deployed value instead of taking the playbook's value.
+ * If we could not read the deployed values at planning time, as before a restore, the plan uses the playbook's values.
+ * This returns a check that fails during the run if that would overwrite a value that must be kept.
  */
 function listChecksOfAssumedVariables({ spec, manager, releases }: StackObservation): readonly Check[] {
   const assumedValues = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
   const knowsDeployedValues = Boolean(releases)
-  // A host that is no manager yet has no release.
+  // `releases` is null if the host is not a manager yet, in which case nothing has been deployed.
+  // It is undefined if we got no answer.
   const ifReleased = releases === undefined ? selectUnkeptVariables(spec) : {}
   if (knowsDeployedValues || Object.keys({ ...assumedValues, ...ifReleased }).length === 0) return []
   const args = { stack: spec.name, values: assumedValues, ifReleased }

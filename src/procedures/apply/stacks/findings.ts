@@ -25,7 +25,7 @@ import { listTemporaryConstraints } from '../../../products/stacks/pin.ts'
 import { COMMAND_SERVICE } from '../../../products/stacks/scripts.ts'
 import { checkSkippedCommands } from './beforeRelease.ts'
 
-/** Warns of custom steps that are placed before or after the deployment, since `--only` with a stack skips them. */
+/** Warns that `--only STACK` skips the user's own steps, if the playbook orders such steps before or after a stack or volume. */
 export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {
   if (!only?.stacks) return []
   return steps.flatMap((step, index) => {
@@ -105,7 +105,10 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
   ]
 }
 
-/** Reports a deployment that would revert a value which a pipeline has set, or that repeats a failed release. */
+/**
+ * Reports a deployment that would revert a variable that was set with `--set`, for example by a CI pipeline.
+ * Also reports a deployment with the same service specs as an earlier release that failed.
+ */
 function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[] {
   const { spec, written, declared, releases, services } = stack
   const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
@@ -122,7 +125,7 @@ function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[
 
 function findIdenticalFailedRelease({ live, releases, services }: StackObservation): Release | undefined {
   const withSameSpecs = releases?.find(({ fingerprint }) => fingerprint === fingerprintSpecs(services))
-  // The fingerprint does not cover the content of secrets, so check them separately.
+  // The fingerprint of the service specs does not cover the content of secrets, so check separately that no secret has changed.
   const areSecretsAndConfigsUnchanged = live?.missing.length === 0
   if (!withSameSpecs || !areSecretsAndConfigsUnchanged) return undefined
   return didServicesFailToComeUp(withSameSpecs) ? withSameSpecs : undefined
@@ -155,7 +158,7 @@ function checkExternalObjects(
 ): readonly Finding[] {
   const { swarm, only } = topology
   const query = absentQuery(topology, manager)
-  // Only a manager knows all networks.
+  // Trust the answer only if the host is a manager (`live` is set), because a worker does not know all of the swarm's networks.
   const absent = (live && query && lookUpAnswer(query, facts)) ?? []
   const isNewSwarm = areManagersEmpty(topology, facts)
   const plannedNetworks = only?.stacks ? {} : (swarm?.networks ?? {})

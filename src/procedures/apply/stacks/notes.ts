@@ -42,7 +42,8 @@ function describeRunningUpdate({ name, progress }: ServiceObservation): readonly
 export const describeRemoval = (name: string): string => `${name}: is removed; its volumes stay`
 
 /**
- * Describes how an update lowers the number of healthy tasks. A swarm may stop the next batch before it sees the first one fail.
+ * Describes how far the number of healthy tasks may drop during a service update. The drop can be twice the batch size, because
+ * Swarm may stop a second batch of tasks before it notices that the first batch has failed.
  */
 function describeDropInHealthyTasks(service: ServiceObservation): readonly string[] {
   const { wanted, difference, progress, isEvicting } = service
@@ -95,7 +96,9 @@ export function describeService(service: ServiceObservation): readonly string[] 
   return [`${name}: unchanged, but ${problem}`]
 }
 
-/** Returns the plan's notes for a step that only waits for a release that an earlier run has deployed. */
+/**
+ * Returns the notes that the printed plan shows if an earlier run has deployed the stack, and this run just waits for its tasks.
+ */
 export function describeUnfinishedRelease(services: readonly ServiceObservation[]): readonly string[] {
   const stalled = services.filter(({ progress }) => progress?.isStalled)
   return [

@@ -1,4 +1,5 @@
-// Compares a stack on the swarm with the playbook, for its step, its findings and `status`.
+// Compares a running stack with the playbook.
+// The result is used to plan the deployment, to report problems, and by `runbook status`.
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { cacheByPair } from '../../../plan/cached.ts'
@@ -49,7 +50,7 @@ interface ServiceState {
   readonly before: ComparableService | undefined
   readonly wanted: ComparableService
   readonly progress: Progress | undefined
-  /** True if the tag's digest could not be looked up in the registry. */
+  /** True if the image tag could not be resolved to a digest in the registry. */
   readonly isUntold: boolean
 }
 
@@ -107,7 +108,8 @@ function buildStackObservation(topology: Topology, facts: Facts, written: StackS
     const before = getOwn(live?.services ?? {}, name)
     const progress = getOwn(tasks?.services ?? {}, name)
     const { Image: image } = comparable.spec.TaskTemplate.ContainerSpec
-    // If the registry does not answer, keep the running digest, so that no other image is deployed without showing in the plan.
+    // If the registry cannot resolve the image tag, keep the digest that is running now.
+    // Otherwise the deployment might pull a different image than the plan has shown.
     const runningDigest = before?.spec.TaskTemplate.ContainerSpec.Image === image ? before.digest : ''
     const digest = comparable.digest || (getOwn(images?.digests ?? {}, image) ?? runningDigest)
     const wanted = { ...comparable, digest }

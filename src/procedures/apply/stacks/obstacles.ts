@@ -1,4 +1,4 @@
-// Forecasts what Docker will refuse or ignore, although the Compose files are valid.
+// Finds changes that are valid in a Compose file, but that Docker would reject or ignore during the deployment.
 import { refuseOnlyApply } from '../../../compile/accept.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { getOwn } from '../../../plan/collections.ts'
@@ -76,7 +76,10 @@ export function checkPorts(
   return findings
 }
 
-/** Reports the services that share a port of the host, and together have more tasks than there are nodes for them. */
+/**
+ * Reports services that publish the same port in host mode and have too few nodes.
+ * Each node can run just one task with that port.
+ */
 export function checkHostPorts(stacks: readonly StackObservation[]): readonly Finding[] {
   const users = stacks.flatMap(stack =>
     stack.services.flatMap(({ declaredSpec }) => {
@@ -98,7 +101,10 @@ export function checkHostPorts(stacks: readonly StackObservation[]): readonly Fi
   })
 }
 
-/** Reports the networks that cannot be removed with their stacks. @param staying the services of all other stacks */
+/**
+ * Reports stacks that cannot be removed, because a service of another stack still uses one of their networks.
+ * @param staying the services of the stacks that are not removed
+ */
 export function checkRemovedNetworks(
   removed: readonly string[],
   staying: readonly SwarmService[],

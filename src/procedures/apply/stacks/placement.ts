@@ -1,4 +1,4 @@
-// Tells which services a plan leaves without a node to run on: for good, or while an engine is upgraded.
+// Finds the services that would have no node to run on, either after the plan or while Docker is being upgraded on a node.
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
@@ -21,9 +21,9 @@ import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 
 export interface PlannedNode extends PlacementNode {
-  /** The playbook's name of the host, or else the node's own. */
+  /** The host's name in the playbook, or the node's hostname if the playbook does not list it. */
   readonly name: string
-  /** Why it takes no tasks after the plan, such as `is drained`. */
+  /** Why the node will accept no tasks after the plan, such as `is drained`. Undefined if it will accept tasks. */
   readonly closed: string | undefined
 }
 
@@ -34,7 +34,10 @@ function explainWhyClosed(availability = 'active'): string | undefined {
   return availability === 'drain' ? 'is drained' : 'is paused'
 }
 
-/** Lists the nodes as they are after the plan, those that leave included. Undefined if the swarm could not be asked. */
+/**
+ * Lists the swarm nodes in the state that they will have after the plan, including nodes that the plan removes.
+ * Returns undefined if the swarm could not be queried.
+ */
 export function listPlannedNodes(
   topology: Topology,
   facts: Facts,
@@ -42,7 +45,7 @@ export function listPlannedNodes(
 ): PlannedNode[] | undefined {
   const [cluster, live] = [getClusterSpec(topology), lookUpAnswer(nodesQuery(manager), facts)]
   if (!cluster || (live === undefined && !areManagersEmpty(topology, facts))) return undefined
-  // A plan for stacks alone changes no node.
+  // With `--only STACK`, the plan does not add, remove or change nodes.
   const changesNodes = topology.only?.stacks === undefined
   const leaving = new Set(changesNodes ? findNodesToRemove(topology, facts).map(({ id }) => id) : [])
   const down = listSwarmNodes(cluster, facts).filter(node => classifyNodeState(node) === 'down')

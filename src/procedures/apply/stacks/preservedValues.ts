@@ -1,4 +1,5 @@
-// Decides between a variable's value in the playbook and its value in the present release.
+// A stack variable may have one value in the playbook and another in the deployed release, for example because of `--set`.
+// This file decides which value the next deployment uses.
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import { quote } from '../../../plan/quote.ts'
@@ -26,8 +27,8 @@ function listReleasedVariables(spec: StackSpec, releases: Releases, verdict: 'st
 }
 
 /**
- * Lists the variables whose deployed value may or may not be outdated.
- * `status` accepts that value, but `apply` must ask the user.
+ * Lists the variables that were overridden in the deployed release, and for which we cannot tell whether the playbook's value was
+ * edited later. `runbook status` keeps the deployed value. For `runbook apply` the list is empty, because the user must decide.
  */
 export function listUndecidedVariables(spec: StackSpec, releases: Releases): readonly string[] {
   return spec.keepsReleasedValues ? listReleasedVariables(spec, releases, 'undecided') : []
@@ -58,7 +59,10 @@ export function noteReleasedValues(spec: StackSpec, releases: Releases): readonl
   })
 }
 
-/** Returns the stack as a plan deploys it: with the kept values of the present release, and the selection of `--only`. */
+/**
+ * Returns the stack's settings as they will be deployed.
+ * Variables that keep their deployed value are filled in, and so are the services that `--only` selects.
+ */
 export function resolveStack(topology: Topology, spec: StackSpec, releases: Releases): StackSpec {
   const selected = topology.only?.stacks?.find(({ name }) => name === spec.name)?.services
   const preserved = listPreservedVariables(spec, releases)
@@ -70,8 +74,8 @@ export function resolveStack(topology: Topology, spec: StackSpec, releases: Rele
     const withSelection = { ...spec, ...(selected && { selected }) }
     const variables = { ...spec.variables, ...Object.fromEntries(preservedValues) }
     const withPreservedValues = { ...withSelection, variables }
-    // Edited Compose files may be invalid with a kept value.
-    // Use the playbook's values then; `checkRevertedOverrides` reports that.
+    // The Compose files may have been edited so that they are invalid with a variable's deployed value. In that case, fall back
+    // to the playbook's values. `checkRevertedOverrides` tells the user.
     return findValidStack(topology, withPreservedValues) ? withPreservedValues : withSelection
   })
 }
@@ -86,8 +90,9 @@ function pickDefined<Value>(names: readonly string[], find: (name: string) => Va
 const recordOverridden = (overridden: Texts) => (Object.keys(overridden).length > 0 ? { overridden } : {})
 
 /**
- * Returns the values that a release records. Those that it does not change are carried over from the present release.
- * @param written the stack as the playbook has it, without kept values
+ * Returns the variable values to store with a new release.
+ * Variables that the release does not change keep their values from the current release.
+ * @param written the stack as written in the playbook, before any deployed values are filled in
  */
 export function collectVariablesOfNewRelease(
   written: StackSpec,
@@ -115,8 +120,8 @@ export function collectVariablesOfNewRelease(
 }
 
 /**
- * Returns the variables to record for a rollback.
- * They count as overrides of today's playbook, unless a repair only redeploys the release.
+ * Returns the variable values to store with a rollback to `release`. They are marked as overriding the playbook's current values.
+ * The exception is a repair that just redeploys the same release, which keeps that release's overrides.
  */
 export function collectVariablesOfReturn(spec: StackSpec, release: Release): RecordedValues {
   const { variables, given } = release
@@ -127,7 +132,10 @@ export function collectVariablesOfReturn(spec: StackSpec, release: Release): Rec
   return { variables, given, ...recordOverridden(isRepeat ? (release.overridden ?? {}) : ownValues) }
 }
 
-/** Refuses to replace a deployed override by the playbook's value, unless that value is known to have been edited since. */
+/**
+ * Reports an error if the deployment would reset an overridden variable, such as one given with `--set`, to the playbook's value.
+ * That is allowed if we know that the playbook's value was edited after the override.
+ */
 export function checkRevertedOverrides(
   written: StackSpec,
   declared: DeclaredStack,

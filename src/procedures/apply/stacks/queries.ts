@@ -25,13 +25,15 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
       ...[absentQuery(topology, host) ?? []].flat(),
     ]),
     allServicesQuery(primary),
-    // If further queries depend on the releases, ask every manager, so that choosing a manager costs no extra round trip.
+    // For some stacks, the next queries depend on the list of releases.
+    // Ask every manager for that list now, so that we need no extra round trip once we know which manager to use.
     ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) =>
       (rollbackTarget || spec.keep?.variables || spec.keepsReleasedValues ? managers : [primary]).map(host =>
         releasesQuery(spec.name, host),
       ),
     ),
-    // The planner needs the image digests even if the resulting step has no check that queries the registries.
+    // Queries are normally collected from the steps' checks.
+    // List the image digest queries explicitly, because planning needs the digests even if no step ends up checking them.
     ...observeStacks(topology, facts).flatMap(({ queries }) => queries.images ?? []),
     ...listRollbackQueries(topology, facts),
   ]

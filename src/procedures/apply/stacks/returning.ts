@@ -42,7 +42,9 @@ export function listRollbackQueries(topology: Topology, facts: Facts): readonly 
   return listRollbackTargets(topology, facts).flatMap(
     ({ spec, manager, release, query }): readonly FactRef[] => {
       if (query) return [query, tasksQuery(spec.name, manager)]
-      // A baseline's release that has never come up has no saved specs, so its services are judged by the Compose files.
+      // If the Compose files have unapplied edits, `runbook status` and repairs use the deployed release (`spec.release`)
+      // instead. A release that never started successfully has no saved service specs, so in that case fall back to the Compose
+      // files.
       if (!release || spec.release === undefined) return []
       const { services, tasks } = observeStack(topology, facts, spec).queries
       return [services, tasks]
@@ -50,7 +52,10 @@ export function listRollbackQueries(topology: Topology, facts: Facts): readonly 
   )
 }
 
-/** Returns undefined if the release is not there. `checkRollbacks` then says why. */
+/**
+ * Plans the rollback of a stack to a stored release.
+ * Returns undefined if that release is unavailable, which `checkRollbacks` explains to the user.
+ */
 export function planStackRollback(
   topology: Topology,
   facts: Facts,
@@ -66,7 +71,8 @@ export function planStackRollback(
     return forecastServiceUpdate({ name, before, wanted, progress, isUntold: false }, spec, nodes)
   })
   const removed = Object.keys(answer.live).filter(name => !Object.hasOwn(answer.kept, name))
-  // Any update runs a job again. The other services get one even if unchanged, which clears a pause or a rollback by the swarm.
+  // Update even the unchanged services, because that clears a paused update or an automatic rollback by Swarm.
+  // Unchanged jobs are the exception, since any update would run them again.
   const updated = services.filter(
     service => !isJob(service.wanted.spec) || describeService(service).length > 0,
   )
@@ -106,7 +112,8 @@ export function planStackRollback(
 }
 
 /**
- * In a baseline playbook, a stack is pinned to a stored release. That release is then used instead of the edited Compose files.
+ * `runbook status` and repairs ignore unapplied edits of the Compose files by setting `stack.release` to the deployed release.
+ * If that field is set, this plans the deployment of that release.
  */
 function planReleaseUsedInsteadOfFiles(topology: Topology, facts: Facts, stack: StackSpec) {
   return stack.release === undefined ? undefined : planStackRollback(topology, facts, stack, stack.release)
@@ -135,7 +142,7 @@ export function listPlannedRollbacks(topology: Topology, facts: Facts): readonly
 
 export function checkRollbacks(topology: Topology, facts: Facts): readonly Finding[] {
   return listRollbackTargets(topology, facts).flatMap(({ spec, target, releases, release, answer }) => {
-    // The release comes from a baseline playbook, so the user has requested no rollback that could be refused.
+    // `spec.release` is set by `runbook status` and repairs. The user has requested no rollback, so there is nothing to refuse.
     if (spec.release !== undefined) return []
     const findObstacle = (): string | undefined => {
       if (!releases) return 'its releases could not be read'

@@ -1,4 +1,4 @@
-// The steps that bring a stack's services to new specs, whether these come from the playbook or from a kept release.
+// Builds the steps that update a stack's services, either to the playbook's Compose files or to a stored release in a rollback.
 import { digest } from '../../../plan/canonical.ts'
 import { getOwn, joinFirstNames, mapValues } from '../../../plan/collections.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
@@ -32,21 +32,24 @@ export interface Rollout {
   readonly tasksQuery: StackObservation['queries']['tasks']
   readonly tasks: StackObservation['tasks']
   readonly releases: StackObservation['releases']
-  /** All services that the stack has now. */
+  /** The stack's services as they are deployed before this rollout. */
   readonly before: { readonly [name: string]: ComparableService }
   readonly services: readonly ServiceObservation[]
   readonly removed: readonly string[]
-  /** The step's title, without the services. */
+  /** The start of the step's title. The names of the changed services are appended to it. */
   readonly title: string
   /** The services for the title. */
   readonly changed: readonly string[]
   readonly notes: readonly string[]
   readonly requires: readonly Check[]
-  /** The checks that the services have the wanted specs. */
+  /** Checks that pass once the services have the new specs. */
   readonly goal: readonly Check[]
   readonly isGoalMet: boolean
   readonly beforeRelease?: BeforeRelease | undefined
-  /** The `beforeRelease` commands of this release, or of the releases that it rolls back, each as `SERVICE: COMMAND`. */
+  /**
+   * The `beforeRelease` commands that this release runs, each as `SERVICE: COMMAND`.
+   * In a rollback, the commands that the abandoned releases ran.
+   */
   readonly commands: readonly string[]
   readonly ops: readonly Op[]
   readonly values: Omit<ReleaseContent, 'images' | 'fingerprint'>
@@ -66,7 +69,10 @@ export function identifySpecs(services: readonly ServiceObservation[]) {
 export const fingerprintSpecs = (services: readonly ServiceObservation[]): string =>
   digest(identifySpecs(services)).slice(0, 12)
 
-/** True if a service with a volume would get other constraints. A restore moves such a service without a release. */
+/**
+ * True if the update would add a placement constraint to a service that has a volume.
+ * This can happen without an edit, because a restore changes the constraints of such a service without creating a new release.
+ */
 export function wouldMoveAwayFromItsVolume({ before, wanted }: ServiceObservation): boolean {
   if (!before) return false
   const [earlier, next] = [readConstraintsAndMounts(before.spec), readConstraintsAndMounts(wanted.spec)]
@@ -78,11 +84,11 @@ export function wouldMoveAwayFromItsVolume({ before, wanted }: ServiceObservatio
 export function listStacksNeedingNewRelease(topology: Topology, facts: Facts): readonly StackObservation[] {
   return observeStacks(topology, facts).filter(({ releases, present: currentRelease, live, services }) => {
     const hasDeployedServices = Object.keys(live?.services ?? {}).length > 0
-    // The services differ from the files after a failed release too, and the way back from that is a rollback.
+    // After a failed release, the services also differ from the Compose files. That needs a rollback, not a new release.
     const hasLastReleaseFailed = releases?.[0]?.outcome === 'failed'
     if (!currentRelease || !hasDeployedServices || hasLastReleaseFailed) return false
-    // A restore into a new swarm deploys the backup's images.
-    // If one of them no longer exists, only the playbook's release can run.
+    // A restore into a new swarm deploys the images named in the backup. If such an image no longer exists, the restored release
+    // can never start. The playbook's version is then the only one that can run, so do not treat it as an edit.
     const hasEverComeUp = releases?.some(({ outcome }) => outcome === 'done')
     if (!hasEverComeUp && services.some(({ progress }) => hasMessage('noImage', progress?.error ?? '')))
       return false
@@ -98,7 +104,7 @@ function differsFromWhatWasDeployed(
 ): boolean {
   const { name, image: wantedImage, difference: differenceFromRunningService } = service
   if (differenceFromRunningService) return differenceFromRunningService.changes.length > 0
-  // A release of selected services records only their images, so search the earlier releases too.
+  // A release made with `--only` stores just the images of the selected services, so search the earlier releases too.
   const lastDeployedImage = releases?.map(({ images }) => getOwn(images, name)).find(Boolean)
   return !lastDeployedImage?.startsWith(wantedImage)
 }
@@ -132,7 +138,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   ]
   const restartsInUndo =
     followsBrokenRelease || services.some(({ difference }) => difference && difference.restarts !== false)
-  // A rollback skips a release that never came up, and returns to the last good one.
+  // If the previous release never started successfully, undoing this step goes back to the last good release instead.
   const skipsRelease = followsBrokenRelease && (!isDeploying || tasks?.ready === false)
   const undoNotes = [
     ...(skipsRelease
@@ -148,7 +154,8 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const note = { change: 'note', ...(beforeRelease && { removed: beforeRelease.startedFirst }) } as const
   const buildSaveUndoRecordOp = (UNREADY: Value) =>
     buildStackUpdateOp(query, note, { script: noteScript, args, env: { UNREADY } })
-  // The release before may have failed in a service that this one no longer has.
+  // Look at all of the stack's services, because the previous release may have failed in a service that this release no longer
+  // has.
   const releasedTasks = spec.selected ? query : tasksQuery(spec.name, manager)
   const saveUndoRecordOp = buildSaveUndoRecordOp({ fact: releasedTasks, pick: 'unready' })
   const fingerprint = fingerprintSpecs(services)
@@ -184,7 +191,8 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     host: manager,
     requires: [...common.requires, ...rollout.requires],
     run: [
-      // Until the commands have succeeded, the previous release keeps running, and keeps its undo record.
+      // The previous release keeps running until the `beforeRelease` commands have succeeded.
+      // Do not overwrite its saved rollback data before then, unless a database service has to be updated first.
       ...(beforeRelease
         ? [...beforeRelease.questions, beginOp, ...saveEarlyOps, ...beforeRelease.ops, saveUndoRecordOp]
         : [saveUndoRecordOp, beginOp]),
@@ -196,19 +204,23 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     ],
     goal: [
       ...rollout.goal,
-      // Check for retries only if a deployment is planned. Otherwise, tasks that an earlier step stops would trigger one.
+      // This check fails if redeploying might fix a broken service, which makes the step run. Add it only if a deployment is
+      // planned anyway. Otherwise, an earlier step that stops some tasks would trigger an unplanned deployment.
       ...(isDeploying ? [buildReleaseCheck(query, { mayRetry: false })] : []),
     ],
-    // A later step may have added constraints to move tasks off a node. A resume must not remove them by deploying again.
+    // A later step may add temporary constraints to move tasks off a node, which makes the services differ from the playbook.
+    // Skip this step while such constraints exist, so that a resumed run does not remove them by deploying again.
     ...(!isDeploying && amidOutage.length > 0 && { onlyFor: amidOutage }),
-    // A resume skips this step once the specs are deployed. The next step then waits for the release.
+    // If a run is interrupted after the specs were deployed, the resumed run skips this step.
+    // The next step then waits for the services to start.
     afterwards: [buildReleaseCheck(query, { isUnfinished: true })],
     ...(away.length > 0 && { risk: 'interrupts', interrupts: [away.join(', ')] }),
     takes: { p50Seconds: 15, p90Seconds: 180 },
   }
   const waitStep = buildWaitStep(spec, query)
   if (!isDeploying && !followsBrokenRelease) return [deployStep, waitStep]
-  // A deployment with stopped services does not finish its release, so waiting for that would be in vain.
+  // A restore deploys some services without tasks, and the deploy step then leaves the release unfinished.
+  // The wait step must finish the release, so it should not first wait for that to happen by itself.
   const isLeftToThisStep = spec.stopped && { atOnce: true as const }
   const finishStep: Step = {
     ...waitStep,

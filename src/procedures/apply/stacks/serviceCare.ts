@@ -1,5 +1,6 @@
 /**
- * Protects a swarm's services while a step takes a node down: reports those that must stop, moves the others, and waits for all.
+ * Protects a swarm's services while a step takes a node down. It reports the services that cannot leave the node, moves the other
+ * services to other nodes, and afterwards waits until all services are back.
  */
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { diagnoseForecastNode } from '../../../diagnosis/forecastNode.ts'
@@ -28,7 +29,10 @@ import { buildServedCheck, SERVED_WITHIN_SECONDS } from '../../../products/stack
 
 const DEFAULT_TIMEOUT_SECONDS = 900
 
-/** Lists the managers to ask. The services of UCP itself are awaited as its members. */
+/**
+ * Lists the managers to query for the swarm's services.
+ * The list is empty for a UCP cluster without stacks, because UCP's own services are covered by the health checks of its nodes.
+ */
 function listManagers(topology: Topology): readonly HostName[] {
   return topology.swarm || topology.stacks ? (getClusterSpec(topology)?.managers ?? []) : []
 }
@@ -68,11 +72,14 @@ export function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) 
 
 /** How the outage of one swarm node affects the services. */
 export interface ServiceEvacuation {
-  /** The manager that is asked, and that changes the services. */
+  /** The manager on which the services are queried and updated. */
   readonly manager: HostName
   readonly args: OutageArgs
   readonly withinSeconds: number
-  /** The stacks' client checks that pass before the outage, and must pass again after it. */
+  /**
+   * The checks that each stack answers its clients.
+   * Includes just the checks that pass now, which must pass again after the outage.
+   */
   readonly served: readonly Check[]
   readonly moving: readonly Workload[]
   readonly stopping: readonly Workload[]
@@ -80,8 +87,9 @@ export interface ServiceEvacuation {
 }
 
 /**
- * Returns undefined for an outage that concerns no service, and 'unknown' if no manager has answered.
- * @param forecastFacts returns the facts at the time of the outage, or undefined if it does not happen
+ * Works out which services must move or stop while `host` is down.
+ * Returns undefined if no service is affected, and 'unknown' if no manager has answered.
+ * @param forecastFacts returns the hosts' expected state when the outage begins, or undefined if there will be no outage
  */
 export function planServiceEvacuation(
   host: HostName,
@@ -113,7 +121,8 @@ export function planServiceEvacuation(
   const timeouts = (topology.stacks ?? []).map(({ timeoutSeconds }) => timeoutSeconds)
   const otherNodes = nodes.filter(other => other !== node)
   const broken = workloads.filter(({ problem }) => problem !== '')
-  // A task without a volume may be rescheduled to this node while the run works on earlier nodes.
+  // A service without a volume is affected even if it has no task on this node now.
+  // Swarm may move a task here while the run takes other nodes down.
   const affected = workloads.filter(({ placement, hasVolume, hosts }) =>
     hasVolume && hosts.length > 0 ? hosts.includes(host) : listFittingNodes(placement, [node]).length > 0,
   )
@@ -132,8 +141,8 @@ export function planServiceEvacuation(
 }
 
 /**
- * Lists the services whose clients notice the outage.
- * @param isNodeEvacuatedFirst false if no step can move the tasks first
+ * Lists the services whose clients will notice that the node is down.
+ * @param isNodeEvacuatedFirst true if a step moves tasks to other nodes before the node goes down
  */
 export function listInterruptedServices(
   { moving: movable, stopping: tiedToNode, args }: ServiceEvacuation,
@@ -183,7 +192,10 @@ function describeMoves({ moving }: ServiceEvacuation): readonly string[] {
   return names === '' ? [] : [`first moves the tasks of ${names} to other nodes`]
 }
 
-/** Extends the step that begins an outage. Its rollback is extended too, if that takes the node down and up once more. */
+/**
+ * Makes a step that takes a node down first move the node's tasks elsewhere.
+ * If undoing the step restarts the node, the undo also moves the tasks away, and then waits for the services.
+ */
 export function withTasksMovedFirst(
   step: Step,
   evacuation: ServiceEvacuation,
@@ -200,7 +212,7 @@ export function withTasksMovedFirst(
   }
 }
 
-/** Extends a step that restarts a running engine and waits for its node. */
+/** Makes a step that restarts Docker on a node move the node's tasks elsewhere first, and wait for the services afterwards. */
 export function withServicesMovedDuringRestart(step: Step, topology: Topology, facts: Facts): Step {
   const evacuation = planServiceEvacuation(step.host, topology, facts, () => facts)
   if (evacuation === undefined || evacuation === 'unknown') return step

@@ -1,4 +1,7 @@
-/** The guard that keeps a DTR replica from serving without its share. The open-source registry's unit has a check of its own. */
+/**
+ * Installs a "guard": a systemd unit that keeps a DTR replica from serving while its shared storage folder is not mounted.
+ * The open-source registry does not need it, because its own unit makes that check.
+ */
 import type { Context, StepPlanner } from '../../../compile/product.ts'
 import { findShareFolder, shareQuery } from '../../../diagnosis/lostShare.ts'
 import { findDtrSettings } from '../../../diagnosis/lostStorage.ts'
@@ -24,8 +27,9 @@ const guardStep = {
 } as const
 
 /**
- * Installs the guard if DTR's storage is a path, and removes it when DTR switches away.
- * @param needs the steps that test the share
+ * If DTR keeps its images in a shared folder, installs the systemd unit that keeps a replica from serving without that folder.
+ * Removes the unit when DTR switches to another kind of storage.
+ * @param needs the steps that test the shared folder, which must run first
  */
 export function planShareGuard({ topology, facts }: Context, needs: readonly StepId[]): readonly Step[] {
   const dtrTopology = asDtrTopology(topology)

@@ -9,16 +9,16 @@ const SECTION = 'Moving the images'
 export const MOVE_GROUP = 'moving the images'
 const LIMIT_SECONDS = 48 * 3600
 
-/** A move of a registry's images to `target`, which `host` carries out. */
+/** Describes how `host` copies a registry's images from the old storage (`source`) to the new storage (`target`). */
 interface StorageMove {
   readonly host: HostName
   readonly source: CopySource
   readonly target: DirectStorage
-  /** The check that the new storage has all that the old one has. */
+  /** Passes if every file of the old storage is also in the new storage. */
   readonly nothingMissingCheck: Check
   readonly pausePushSteps: readonly Step[]
   readonly pushesPausedChecks: readonly Check[]
-  /** The steps that make the registry take pushes into the old storage again. */
+  /** The steps that allow pushes to the old storage again if the move fails. */
   readonly resumePushSteps: readonly Omit<Step, 'needs' | 'section'>[]
 }
 
@@ -41,7 +41,10 @@ export function planStorageMove(move: StorageMove, needs: readonly StepId[]): re
   ]
 }
 
-/** Refuses a move, under the product's code, if its host cannot read one of the storages. */
+/**
+ * Reports an error if the host that copies the images cannot read the old or the new storage.
+ * @param code the error code, which differs between DTR and the open-source registry
+ */
 export function checkStorageMove(
   code: Code,
   host: HostName,
@@ -81,7 +84,8 @@ function buildLastCopyStep(move: StorageMove): Step {
     ...step,
     requires: move.pushesPausedChecks,
     run: [...step.run, { await: [move.nothingMissingCheck], withinSeconds: 10 }],
-    // Retry once, because a resume may find a finished copy that is older than the last push.
+    // A resumed run may find that the copy command has already finished, although clients have pushed more images since.
+    // The comparison then fails, and one retry copies those images.
     retries: 1,
     takes: { p50Seconds: 20, p90Seconds: 600 },
   }

@@ -69,7 +69,10 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     .map(step => withSkipIfNodeReconnectsByItself(step, swarm, primary, facts))
 }
 
-/** Otherwise the planner would see the old labels and availability of a node that rejoins, and would not set them anew. */
+/**
+ * Tells the planner that removing a dead node also removes its labels and availability.
+ * Otherwise, when the host rejoins, the planner would still see the old settings and would not set them again.
+ */
 function listNodeSettingsGoneChecks(configureNodeSteps: readonly Step[]): readonly Check[] {
   const noSuchNode = null
   const labelAndAvailabilityChecks = configureNodeSteps.flatMap(({ goal }) => goal)

@@ -21,8 +21,8 @@ export function withDroppedNodesCleared(planner: StepPlanner): StepPlanner {
 }
 
 /**
- * Makes the host leave the swarm before it joins. Without --force, Docker refuses this on a manager.
- * Applications keep their volumes.
+ * Extends a join step so that the host first leaves its old swarm membership. Leaving does not use `--force`, so Docker refuses
+ * if the host is a manager. The applications' volumes are kept.
  */
 function withClearingFirst(join: Step, { ucp }: Topology, facts: Facts): Step {
   const { host } = join

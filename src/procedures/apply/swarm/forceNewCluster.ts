@@ -44,7 +44,8 @@ export function buildForceNewClusterStep(
   // The other nodes know the manager by this address, which need not be the playbook's.
   const address = getSwarmField(facts, host, 'nodeAddr') ?? topology.hosts[host]?.address ?? host
   const nodeKey = findDecryptedKeyForNewCluster(topology, facts, host)
-  // Only UCP's recovery tells the user that this engine may restart, so only that recovery may restart it.
+  // The script may restart Docker only in a UCP cluster, because the recovery of a plain swarm does not warn the user of a
+  // restart.
   const mayRestart = topology.ucp !== undefined
   return {
     ...stepDefaults,

@@ -14,8 +14,8 @@ import type { Node } from '../../../products/docker/nodeState.ts'
 import { swarmNodesQuery } from '../../../products/docker/swarmFacts.ts'
 
 /**
- * Reports hosts that belong to another swarm than `primaryManager`, and swarm nodes that the playbook does not name.
- * @param unlistedAs the code, severity and help under which those nodes are reported instead
+ * Reports hosts that are in a different swarm than `primaryManager`, and swarm nodes that the playbook does not name.
+ * @param unlistedAs overrides the code, severity and help text of the reports about nodes that the playbook does not name
  */
 export function checkForeignSwarms(
   topology: Topology,

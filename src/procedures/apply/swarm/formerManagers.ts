@@ -26,19 +26,22 @@ export function listQueriesToDetectFormerManagers(topology: Topology): readonly 
 export function checkFormerManagers(topology: Topology, facts: Facts): readonly Finding[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { voters } = diagnoseSwarm(topology, facts)
-  // A locked manager's state cannot be read, so use the other nodes' list of managers to tell whether it was dropped.
+  // We cannot read the state of a locked manager.
+  // To tell whether the swarm has removed it, use the list of managers that the other nodes have.
   const isLockedAndDropped = (host: HostName): boolean =>
     getHaltReason(facts, host) === 'locked' && voters.length > 0 && !voters.includes(host)
   // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.
   const managesNothing = (host: HostName): boolean =>
     lacksManagerState(topology, facts, host) || wasGivenUp(facts, host) || isLockedAndDropped(host)
   if (!managers.every(managesNothing)) return []
-  // Workers that manage a swarm with a leader are reported as RB0848.
+  // A host that the playbook lists as a worker may manage a swarm that has a leader.
+  // `checkOneManagerRemains` reports that case, so leave such hosts out here.
   const others = [
     ...listSpareHosts(topology),
     ...workers.filter(host => !diagnoseHost(facts, host).seesLeader),
   ]
-  // A manager that was given up is still better than none.
+  // A host may still have outdated manager state from before the swarm removed it.
+  // That state is better than none, so report such a host too, unless one of the playbook's managers also has outdated state.
   const hasOldState = managers.some(host => wasGivenUp(facts, host))
   const former = others.filter(
     host => hasManagerState(facts, host) && !(hasOldState && wasGivenUp(facts, host)),

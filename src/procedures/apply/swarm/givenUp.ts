@@ -24,7 +24,10 @@ function listRemovedManagersStillRunning(topology: Topology, facts: Facts): read
   )
 }
 
-/** Prevents `status` from reporting ok, since clients may have written data to these hosts that the swarm lacks. */
+/**
+ * Returns a "degraded" row of `runbook status` for each removed manager that is still running.
+ * The cluster must not look ok, since clients may have written data to such a host that the current swarm lacks.
+ */
 export function listRowsForRemovedManagersStillRunning(
   topology: Topology,
   facts: Facts,
@@ -44,8 +47,8 @@ export function checkNoRemovedManagerStillRuns(topology: Topology, facts: Facts)
 }
 
 /**
- * Reports that a recovery has removed all of the playbook's running managers.
- * This is an error if a manager with newer state may exist.
+ * Reports that all running managers of the playbook have outdated state, because a recovery removed them and the swarm went on
+ * with other managers. This is an error if one of those other managers may still exist, and otherwise a warning.
  */
 export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): readonly Finding[] {
   const takeover = findSuccessorsOfOutdatedManagers(topology, facts)

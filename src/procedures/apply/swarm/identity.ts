@@ -18,7 +18,7 @@ export function checkRenamedHosts(spec: ClusterSpec, facts: Facts): readonly Fin
     const node = nodes.find(candidate => candidate.id === id)
     if (node === undefined || node.hostname === host) return []
     const listedName = node.hostname
-    // If the machine itself still has the old hostname, finding RB0803 reports the mismatch instead.
+    // If the machine itself still has the old hostname, `checkHostnames` already reports the mismatch.
     if (lookUpAnswer(machineQuery(host), facts)?.hostname === listedName) return []
     const message = `the swarm lists host ${host} under its old hostname ${listedName}`
     const help = `restore the old hostname with 'hostnamectl set-hostname ${listedName}', and use that name in the playbook too. Or keep the new name and restart Docker on the host, which briefly stops its containers`

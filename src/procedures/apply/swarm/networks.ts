@@ -1,4 +1,4 @@
-// The overlay networks that stacks share.
+// Creates the overlay networks that the playbook declares under `swarm.networks`, so that several stacks can share them.
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { execOp, NO_UNDO, stepDefaults } from '../../../os/steps.ts'
 import { getOwn } from '../../../plan/collections.ts'

@@ -15,7 +15,10 @@ export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Fi
   return diagnoseSwarm(topology, facts).halted.flatMap(host => findSwarmOutage(facts, host, section) ?? [])
 }
 
-/** Returns the finding for a node that is locked, failed or pending. Other refusals that such a node causes repeat its help. */
+/**
+ * Returns the error for a swarm node that is locked, failed or pending.
+ * Other errors that are caused by such a node reuse this error's help text.
+ */
 export function findSwarmOutage(facts: Facts, host: HostName, section: string): Finding | undefined {
   const outage = getHaltReason(facts, host)
   if (outage === undefined) return undefined

@@ -39,7 +39,8 @@ export function withSkipIfNodeReconnectsByItself(
     (is === 'waiting' || getHaltReason(facts, host) === 'pending') && getSwarmField(facts, host, 'nodeId')
   const mayBeMember = listed !== null && (isActiveNode(facts, host) || isReconnecting || engine === 'stopped')
   const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? engine === 'stopped' : mayBeMember
-  // Docker refuses to join a member again, so its step only waits.
+  // Docker refuses to join a host that is already in the swarm.
+  // For such a host, the join step just waits for the node to be ready.
   const hasJoined = isJoinStep(step) && !!listed && listed.id === getSwarmField(facts, host, 'nodeId')
   // UCP takes minutes to start on a node that an earlier run has just joined.
   const awaitsUcp = hasJoined && ucpNode === null && !!lookUpAnswer(ucpNodeQuery(primaryManager), facts)

@@ -142,7 +142,10 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
     .map(step => withSkipIfNodeReconnectsByItself(step, ucp, primary, facts))
 }
 
-/** UCP's leftovers on a host that has left the swarm would keep the host at that version, now or at the next upgrade. */
+/**
+ * Makes a join step first delete the UCP containers and volumes that remain from the host's earlier swarm membership.
+ * They would keep the host on its old UCP version, either now or at the next upgrade.
+ */
 function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
   const leftovers = reportsNoSwarm(facts, step.host) && lookUpAnswer(ucpNodeQuery(step.host), facts)
   if (!isJoinStep(step) || !leftovers) return step
@@ -150,7 +153,8 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
     ...step,
     title: `${step.title}, after deleting the containers and volumes that UCP ${leftovers.version} left there`,
     run: [sweepUcpOp, ...step.run],
-    // Deleting leftovers of the same version is reversible, because the join recreates them.
+    // If the leftovers are from the UCP version that the host is joining, deleting them loses nothing, because the join recreates
+    // them.
     ...(leftovers.version !== ucp.version && { risk: 'irreversible' }),
   }
 }
@@ -293,8 +297,8 @@ function buildEnsureLicenseStep(
         ? { ...licenseQuery(host), is: { expires: expiry } }
         : buildLicenseStoredCheck(host),
     ],
-    // A new swarm gets the licence from UCP's installer or from a backup.
-    // If UCP is installed into an existing swarm, upload it here.
+    // In a new swarm, UCP gets its licence from the installer or from a backup, so there is nothing to upload.
+    // If the swarm already exists, this step uploads the licence.
     run:
       lookUpAnswer(ucpNodeQuery(host), facts) === null && !isActiveNode(facts, host)
         ? []

@@ -96,7 +96,8 @@ function checkUndeclaredDtr(topology: Topology, ucp: UcpSpec, facts: Facts): rea
     const dtrContainers = host === undefined ? undefined : lookUpAnswer(dtrContainersQuery(host), facts)
     return host !== undefined && Object.keys(dtrContainers ?? {}).length > 0 ? [host] : []
   })
-  // Nodes that are down are ignored, because a DTR replica on them is already out of service.
+  // List the nodes that we could not search for DTR containers.
+  // Ignore nodes that are down, because a DTR replica on such a node is already out of service.
   const unchecked = removals.flatMap(({ host, alive, name }) => (host === undefined && alive ? [name] : []))
   if (dtrHosts.length > 0) {
     const message = `${dtrHosts.join(', ')} would be removed from the swarm while running a DTR registry that is not in the playbook`

@@ -8,8 +8,8 @@ import type { Node } from '../../../products/docker/nodeState.ts'
 import { buildPromoteWorkerStep, indexCurrentSwarmNodesByHostname } from '../swarm/roles.ts'
 
 /**
- * Lists the workers that the playbook names as managers, such as a manager that a recovery has demoted but not removed.
- * Empty if a demotion or an upgrade is due as well: a person then has to change the roles first.
+ * Lists the swarm workers that the playbook lists as managers, for example because a recovery has demoted them. Returns none if
+ * the plan also needs a demotion or an upgrade. The user must then change the roles by hand first.
  */
 export function listWorkersToPromote(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Node[] {
   const nodes = [...indexCurrentSwarmNodesByHostname(ucp, facts).values()]

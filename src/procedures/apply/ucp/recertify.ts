@@ -31,7 +31,8 @@ export function buildReplaceCertificateSteps(
   const { certificates } = ucp
   if (!certificates || !isUcpInstalled(ucp, facts)) return []
   if ((topology.dtr?.replicas.length ?? 0) > 0 && findManagersAwaitingNewCa(ucp, facts).length > 0) return []
-  // A manager that starts or joins in this plan comes up with the certificate that the others have now.
+  // A manager that starts or joins during this plan gets the certificate that the running managers have now.
+  // So if their certificate is being replaced, that manager needs a replacement step too.
   const isChanging = ucp.managers.some(
     host =>
       isUcpOnHost(facts, host) &&

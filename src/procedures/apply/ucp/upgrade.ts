@@ -59,7 +59,7 @@ function buildWaitForManagersStep(
 
 /**
  * Upgrades UCP one minor version at a time. If the playbook asks for it, the workers follow in batches after each version.
- * @param otherHops how many other UCP upgrades the plan has before and after this call's; only used to number the step titles
+ * @param otherHops the number of UCP upgrades that the plan has before and after these; used for titles such as "hop 2 of 3"
  */
 export function buildUpgradeUcpSteps(
   topology: Topology,

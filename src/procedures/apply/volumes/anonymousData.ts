@@ -1,4 +1,4 @@
-// The swarm deletes an anonymous volume with its task.
+// Swarm deletes a task's anonymous volumes when it replaces the task. This file finds plans that would lose data in that way.
 import { refuseOnlyApply } from '../../../compile/accept.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { findCopy, listAnonymousVolumesWithData } from '../../../diagnosis/volumes.ts'
@@ -11,7 +11,10 @@ import { type AnonymousData, warnOfAnonymousData } from '../../backup/anonymousV
 import { observeStacks, pickStackManager } from '../stacks/observation.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
 
-/** Refuses a plan that replaces a task with data in an anonymous volume, and otherwise warns of that data. */
+/**
+ * Reports each task that has data in an anonymous volume.
+ * This is an error if the plan replaces the task, and otherwise a warning.
+ */
 export function checkAnonymousData(topology: Topology, facts: Facts): readonly Finding[] {
   return listAnonymousVolumesWithData(topology, facts).map(data => {
     if (!wouldLoseData(topology, facts, data)) return warnOfAnonymousData(data)
@@ -35,7 +38,8 @@ function wouldLoseData(topology: Topology, facts: Facts, { service, path, host }
   if (!difference?.changes.length || difference.restarts === false) return false
   const mount = declaredSpec.TaskTemplate.ContainerSpec.Mounts?.find(({ Target }) => Target === path)
   if (!mount || (mount.Type === 'volume' && !mount.Source)) return true
-  // If the service now mounts something at that path, assume that the user has moved the data there, unless that volume is empty.
+  // The new spec mounts a named volume or a folder where the anonymous volume was. Assume that the user has moved the data there.
+  // The exception is a volume that we query on the nodes: it must be seen to contain files.
   const volume = listVolumes(topology).find(({ name, isTracked }) => isTracked && name === nameMount(mount))
   return volume !== undefined && !findCopy(topology, facts, volume, host)?.isFilled
 }

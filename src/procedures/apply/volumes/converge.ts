@@ -14,16 +14,17 @@ import { buildPinStepBeforeDeployments, buildPinStepAfterDeployments, withPins }
 import { forecastVolumes } from './placement.ts'
 
 /**
- * Lists the queries that locate the volumes. A plan for stacks alone queries no worker, and infers the locations from the tasks.
+ * Lists the queries that find out which host has each volume.
+ * With `--only STACK`, the workers are not queried, and a volume is assumed to be where its service's tasks run.
  */
 export function listVolumeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   const manager = pickStackManager(topology, facts)
   const volumes = listTrackedVolumes(topology)
-  // A recovery may leave out every manager.
+  // A recovery plan may exclude all managers, so there may be no manager to query.
   if (volumes.length === 0 || manager === '') return []
   const usage = readVolumeUses(topology, facts)
-  // A node that was removed from the playbook keeps its tasks and data until it is pruned.
-  // If there is no swarm, any host may be such a node.
+  // A node that was removed from the playbook keeps its tasks and volumes until `--prune` removes it, so query such nodes too.
+  // If there is no swarm to tell us which hosts those are, query all hosts that have no role.
   const hostsWithTasksOrValuedData = volumes.flatMap(({ name, decision: backupPolicy }) => {
     const { home: hostRecord, runsOn = [] } = usage?.volumes[name] ?? {}
     return hostRecord && isBackedUp(backupPolicy) ? [hostRecord.host, ...runsOn] : runsOn
@@ -40,7 +41,8 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
 }
 
 /**
- * Plans the final check that each service runs on the node with its data. Forgets the volumes whose loss the playbook accepts.
+ * Plans the final check that each service runs on the node that has its data.
+ * If the playbook accepts the loss of a volume, also deletes the saved location of that volume.
  */
 export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
   const forecasts = forecastVolumes(topology, facts)
@@ -84,8 +86,8 @@ export function withVolumeNodePinsBeforeDeploy(planDeployments: StepPlanner): St
 }
 
 /**
- * Makes each deployment keep the pins, and record the host of each unrecorded volume.
- * It records twice: before it may move a service, and at its end for new volumes.
+ * Makes each deployment keep the constraints that pin services to their volumes' nodes, and save the location of each volume that
+ * has none saved yet. Locations are saved twice: before the deployment can move a service, and at its end for new volumes.
  */
 export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
   return context => {
@@ -93,7 +95,8 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
     const forecasts = forecastVolumes(topology, facts)
     const isDue =
       forecasts.some(({ located }) => !located.record) && !forecasts.some(({ isGivenUp }) => isGivenUp)
-    // `docker stack rm` may have deleted the record, but it leaves the volume.
+    // `docker stack rm` may have deleted a volume's saved location, but it leaves the volume itself.
+    // Save the location of such unused volumes again.
     const unused = forecasts.filter(
       ({ located, staysOn }) => staysOn && !located.record && located.runsOn.length === 0,
     )
@@ -101,7 +104,8 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
       ({ located: { volume }, staysOn }) => `${volume.name} ${getHostRecordOwner(volume)} ${staysOn}\n`,
     )
     return planDeployments({ ...context, topology: withPins(topology, facts) }).map(step => {
-      // A resumed deployment is finished by the wait step that follows it. That step then carries the deployment's undo.
+      // If a deployment was interrupted, the `stack.wait` step finishes it, so that step must save the volumes' locations too.
+      // A wait step that finishes a deployment can be recognized by its `undo`.
       if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
       const record = buildRecordOp(step.host, {
         fact: volumeUsageQuery(topology, step.host),
@@ -109,7 +113,7 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
       })
       const before = [record]
       if (unused.length > 0) before.push(buildRecordOp(step.host, unusedLines.join('')))
-      // The first op begins the release, and the last one marks the release as finished.
+      // The step's first operation starts the release, and its last marks the release as finished. Insert ours between the two.
       const run = step.run.toSpliced(-1, 0, record)
       return { ...step, run: step.kind === 'stack.deploy' ? run.toSpliced(1, 0, ...before) : run }
     })

@@ -1,4 +1,5 @@
-// Guards against releases that a declared database cannot handle by itself: a new major version, or a new password.
+// Checks deployments of database services for two changes that a database cannot handle by itself: a new major version, and a new
+// password.
 import { posix } from 'node:path'
 import { isAccepted, refuseOnlyApply } from '../../../compile/accept.ts'
 import type { StepPlanner } from '../../../compile/product.ts'
@@ -25,7 +26,7 @@ import { nameDeployStep } from '../stacks/rollout.ts'
 interface DatabaseRelease {
   readonly volume: Volume
   readonly server: Server
-  /** The service's full name, and its variables in the Compose files. */
+  /** The service's name, including the stack prefix. `variables` is the service's environment in the Compose files. */
   readonly name: string
   readonly variables: Texts
   readonly before: ComparableService
@@ -42,8 +43,8 @@ export function checkDatabaseReleases(topology: Topology, facts: Facts): readonl
 }
 
 /**
- * Adds to each deployment the database changes that a rollback cannot undo.
- * A new major version is irreversible, and needs a backup.
+ * Marks the deployments that change a database's major version or password, because a rollback cannot undo those changes.
+ * A new major version also makes the step irreversible, so that the plan requires a backup.
  */
 export function withDatabaseEffects(planStacks: StepPlanner): StepPlanner {
   return context => {
@@ -143,7 +144,7 @@ function readUserName({ users: userKeys, defaultUser }: Server['accounts'][numbe
   )
 }
 
-/** Equal results mean the same password. */
+/** Returns a string that identifies the service's password without containing it, so that two specs can be compared. */
 function fingerprintPassword({ spec }: ComparableService, variables: readonly string[], env: Texts): string {
   const { Env: hashedEnv, Secrets = [] } = spec.TaskTemplate.ContainerSpec
   const hashesOfValues = variables.flatMap(name => getOwn(toTexts(hashedEnv), name) ?? [])

@@ -1,4 +1,4 @@
-// Advice for a volume whose node is gone: where its data is, and which edit lets its services run elsewhere.
+// Helps with a volume whose node is gone: finds where the data was, and which edit would let the volume's services run elsewhere.
 import { isActiveNode } from '../../../diagnosis/hosts.ts'
 import { findCopy, listNodeHosts, locateVolumes } from '../../../diagnosis/volumes.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
@@ -12,8 +12,8 @@ import { pickStackManager } from '../stacks/observation.ts'
 import { findHostWithData, fitsNode, sortWorkersFirst } from './placement.ts'
 
 /**
- * Lists the volumes whose data is on one of `hosts`.
- * If no manager answers, assumes the only node on which their services can run.
+ * Lists the volumes whose data is on one of `hosts`. If no manager answers, a volume's location is inferred from the placement
+ * constraints of its services, provided that they allow just one node.
  */
 export function listVolumesOnHosts(topology: Topology, facts: Facts, hosts: readonly HostName[]) {
   const findOnlyFittingNode = ({ users }: Volume): HostName | undefined => {
@@ -29,8 +29,9 @@ export function listVolumesOnHosts(topology: Topology, facts: Facts, hosts: read
 }
 
 /**
- * Returns `volumeHost`, or another node for the test restore if that host is unreachable.
- * A dump whose service has other mounts stays on its host: without those mounts, a good backup might fail the test.
+ * Chooses the node for a volume's test restore: `volumeHost`, or another node if that host is unreachable.
+ * A database dump is always tested on `volumeHost` if its service mounts further volumes or folders.
+ * Without those mounts, a good backup might fail the test on another node.
  */
 export function chooseTrialNode(
   topology: Topology,
@@ -59,7 +60,8 @@ export function listWorkingNodes(topology: Topology, facts: Facts) {
 }
 
 /**
- * Describes the edit that lets a working node run a volume's services. Returns undefined if no edit is needed, or no node works.
+ * Tells the user which placement constraint to change, so that a volume's services can run on a node that is up.
+ * Returns undefined if they can already run on such a node, or if no node is up.
  */
 export function adviseConstraintForWorkingNode(
   topology: Topology,

@@ -26,12 +26,12 @@ import {
 
 type Pin = ReturnType<typeof choosePins>[number]
 
-/** The host name with which a change removes the service's pin. */
+/** Passing this as the host name removes the constraint that pins a service to a node. */
 const UNPIN = ''
 
 /**
- * Lists the hosts that may hold a volume. A volume without a record may still have data on a worker that has outlived its
- * managers. A bind mount works only on a host where its folder exists.
+ * Lists the hosts that may have a volume's data. Even a volume whose location was never saved may have data, for example on a
+ * worker whose managers were all lost. For a bind mount, the host must have the mounted folder.
  */
 function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
   const { volume } = located
@@ -45,7 +45,10 @@ function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): r
   return hostsThatCanStartTask.length === 1 ? hostsThatCanStartTask : []
 }
 
-/** Chooses the node to pin each service to (`host`), and whether a step must set that pin before or after the deployments. */
+/**
+ * For each service, chooses the node to pin it to (`host`). Also decides whether a separate step must add that placement
+ * constraint before the stacks are deployed (`isEarly`) or afterwards (`isLate`).
+ */
 const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
   const forecasts = forecastVolumes(topology, facts)
   return observeStacks(topology, facts).flatMap(stack =>
@@ -60,9 +63,10 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
       const [volumeHost] = volumeHosts.size === 1 && canBePinned(spec) ? volumeHosts : []
       const wanted = volumeHost ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
       const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined
-      // Only an unchanged service needs a step for its pin. A changed one gets the pin with its deployment.
+      // A service that changes gets its node constraint with the deployment. An unchanged service needs a separate step for that.
       const isDue = live !== host && difference?.changes.length === 0
-      // Any update resumes a paused release, so a new pin waits until the service is ready.
+      // Adding a constraint updates the service, and any update resumes a paused rollout.
+      // So if the service is not ready, add a new constraint after the deployments.
       const isEarly = isDue && (progress?.ready === true || live !== undefined)
       const isLate = host === undefined ? hasNoNodeYet && canBePinned(spec) : isDue && !isEarly
       return { stack, key, name: spec.Name, live, host, isEarly, isLate }
@@ -70,7 +74,11 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
   )
 })
 
-/** Adds the pins to the stacks, so that a deployment keeps them. A service that a restore stops gets its pin when it starts. */
+/**
+ * A service with a volume is pinned to that volume's node by a placement constraint.
+ * This adds those constraints to the stacks' settings, so that a deployment does not remove them.
+ * Services that a restore deploys without tasks are left out; they are pinned when they are started.
+ */
 export const withPins = cacheByPair((topology: Topology, facts: Facts): Topology => {
   const pins = choosePins(topology, facts)
   if (!pins.some(({ host }) => host)) return topology
@@ -87,7 +95,10 @@ export function buildPinStepBeforeDeployments(topology: Topology, facts: Facts):
   return buildPinStep('early', pins, ({ host }) => host ?? UNPIN)
 }
 
-/** Pins the services that were not ready before the deployments, or had no node yet. */
+/**
+ * Builds the step that pins services to their nodes after the stacks are deployed.
+ * It covers the services that could not be pinned earlier, because they were not ready or were not yet running on any node.
+ */
 export function buildPinStepAfterDeployments(topology: Topology, facts: Facts): readonly Step[] {
   const pins = choosePins(topology, facts).filter(({ isLate }) => isLate)
   return buildPinStep('late', pins, ({ host }) => host ?? NODE_OF_RUNNING_TASK)
@@ -127,7 +138,10 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
 
 const MAX_NAMED_PINS = 5
 
-/** Many new pins are only counted. A service that loses its pin is always named. */
+/**
+ * Describes the changes for the step's title. If many services are pinned to nodes, the title gives their number instead of their
+ * names. Services that are unpinned are always named.
+ */
 function describePinChanges(pins: readonly Pin[], getNewHost: (pin: Pin) => HostName): string {
   const isBeingUnpinned = (pin: Pin): boolean => getNewHost(pin) === UNPIN
   const describe = (pin: Pin): string => {

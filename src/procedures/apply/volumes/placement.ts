@@ -1,4 +1,4 @@
-// Forecasts whether a plan may separate a service from the data in its volume, or certainly does.
+// Predicts whether a plan could move a service away from the node that has the data of its volume.
 import { isAccepted, refuseOnlyApply } from '../../../compile/accept.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import {
@@ -31,9 +31,9 @@ type Uses = ReturnType<typeof readVolumeUses>
 interface VolumeForecast {
   readonly located: Located
   readonly finding: Finding | undefined
-  /** The host on which the volume's services must run after the plan. */
+  /** The host that has the volume's data, on which the services that mount the volume must run after the plan. */
   readonly staysOn: HostName | undefined
-  /** True if the playbook accepts going on without the data. */
+  /** True if the playbook accepts the loss of the volume's data. */
   readonly isGivenUp: boolean
 }
 
@@ -77,7 +77,8 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
   return volumes.map(located => {
     const { volume } = located
     const volumeHost = findHostWithData(located)
-    // A stack that is pinned to a stored release is not deployed, so the constraints in its Compose files move nothing.
+    // If `release` is set, that stored release is used instead of the Compose files, so the constraints in those files cannot
+    // move a service.
     if (volume.stack.release !== undefined) {
       const finding =
         reportVolumeOnSilentFormerNode(topology, located) ?? reportLostOrStrandedData(topology, located, true)
@@ -88,7 +89,8 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
     const getsPin = (user: VolumeUser): boolean =>
       canBePinned(user.spec) &&
       located.is !== 'stranded' &&
-      // If the playbook drains the node and accepts the loss, the service goes on elsewhere.
+      // Do not pin the service to a node that the playbook drains.
+      // If the user accepts the data loss, the service moves elsewhere.
       topology.swarm?.nodes?.[volumeHost ?? '']?.availability !== 'drain' &&
       nodes.every(node => node.name !== volumeHost || fitsNode(user, node))
     const movable = volume.users.find(
@@ -112,7 +114,10 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
   })
 }
 
-/** Creates RB1442, which a playbook can accept for this volume or this host alone. */
+/**
+ * Creates the error that the plan would separate a service from its data.
+ * The error names the volume and the host, so that the playbook can accept it for one volume or one host.
+ */
 export function reportDataOutOfReach(volume: Volume, host: HostName, message: string, help: string): Finding {
   const finding = createFinding('RB1442', getVolumePlaybookPath(volume), message, help)
   return { ...finding, data: { volume: volume.name, host } }
@@ -122,14 +127,16 @@ const adviseConstraint = (host: HostName): string =>
   `add \`node.hostname == ${host}\` to its deploy.placement.constraints`
 
 /**
- * Reports data on a node that the playbook no longer lists and that does not answer. No step of the plan brings that node back.
+ * Reports a volume whose data is on an unreachable node that is no longer in the playbook.
+ * The plan will not bring that node back.
  */
 function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
   const host = findSilentHostWithData(located)
   if (host === undefined || !hasBackups(volume)) return undefined
   if (deploysOnlyStacks(topology) || listNodeHosts(topology).includes(host)) return undefined
-  // A host that was also deleted from `hosts` has not been queried.
+  // If the host was also deleted from the playbook's `hosts`, we never tried to reach it, so the message must not say that it is
+  // down.
   const [why, help] = topology.hosts[host]
     ? [
         'whose engine does not answer',
@@ -143,7 +150,10 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
   return reportDataOutOfReach(volume, host, message, `list ${host} as a node again. ${help}`)
 }
 
-/** Reports data that is lost, or that is on another node than its service while the plan does not move the service back. */
+/**
+ * Reports a volume whose data is lost.
+ * Also reports a volume whose service runs on a different node than the data, unless the plan moves the service back.
+ */
 function reportLostOrStrandedData(
   topology: Topology,
   located: Located,
@@ -151,7 +161,8 @@ function reportLostOrStrandedData(
 ): Finding | undefined {
   const { volume, runsOn } = located
   const path = getVolumePlaybookPath(volume)
-  // Only a warning: whether refusing the plan would help depends on the backup store, which is not read here.
+  // Lost data is just a warning here.
+  // Refusing the plan would help only if a backup has the data, and we do not read the backups here.
   if (located.is === 'lost') {
     const help = '`runbook status FILE` says whether a backup has it, and how to go on if none does'
     const loss = createFinding(DATA_LOST, path, `volume ${volume.name} ${located.why}`, help)
@@ -164,7 +175,10 @@ function reportLostOrStrandedData(
   return hasBackups(volume) ? finding : refuseOnlyApply(topology, finding)
 }
 
-/** Reports a drain that keeps a pinned service down. Accepting this finding discards no data. */
+/**
+ * Reports that the playbook drains the node that has a volume, so the service that is pinned there stays down.
+ * If the user accepts this error, the volume's data is still kept.
+ */
 function reportVolumeOnDrainedNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
   if (!isWithItsService(located) || !hasBackups(volume) || deploysOnlyStacks(topology)) return undefined
@@ -195,8 +209,8 @@ function explainWhyNodeEvictsTasks(node: PlannedNode, upgraded: readonly HostNam
 }
 
 /**
- * Reports data that the plan would leave behind on a node.
- * @param movable a service of the volume that can run on another node
+ * Reports a volume whose service the plan would move off the node with the data, for example by draining or removing that node.
+ * @param movable a service that mounts the volume and is free to run on another node
  */
 function reportDataLeftBehind(
   located: Located,
@@ -209,18 +223,20 @@ function reportDataLeftBehind(
   const { volume, host, runsOn, copy } = located
   const node = nodes.find(({ name }) => name === host)
   const user = movable ?? volume.users[0]
-  // If the host is unreachable and the service runs nowhere, the data is already out of reach.
+  // If the volume's host is unreachable and its service is not running, the plan makes nothing worse.
   if (!node || !user || (!copy && runsOn.length === 0)) return undefined
   const isLeaving = node.closed === 'is removed'
   const stillFits = fitsNode(user, node)
   const cause = stillFits ? explainWhyNodeEvictsTasks(node, upgraded) : 'no longer meets its constraints'
   const otherNodes = nodes.filter(other => other !== node && takesTasks(other))
-  // Nodes are drained before the stacks are deployed, so the constraints that are in force count too.
+  // The plan drains nodes before it deploys the stacks.
+  // At that point a service still has its old placement constraints, so check those too.
   const mayMoveNow = ({ spec }: VolumeUser): boolean =>
     otherNodes.some(other => mayMeetConstraints(other, uses?.services?.[spec.Name]?.constraints))
   const untied =
     runsOn.length > 0 && volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
-  // `--only STACK` pins a service to the host in the volume's record. Do not advise it if the data is on a different host.
+  // The error below advises `--only STACK`, which pins the service to the volume's saved location.
+  // Do not give that advice if the data is actually on a different host.
   const isStrandedByRecord = located.is === 'stranded' && located.record?.host !== host
   if (!isLeaving && !movable && cause && untied && stillFits && !isStrandedByRecord)
     return reportDataOutOfReach(
@@ -229,7 +245,7 @@ function reportDataLeftBehind(
       `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the service is tied to it`,
       `tie it first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
-  // A service that fits no node starts on whichever node first meets its constraints, so it may move too.
+  // A service whose constraints match no node may move too: Swarm starts it on whichever node is the first to match them.
   const mayMove = movable ?? !stillFits
   if (located.is === 'stranded' || (!isLeaving && !(mayMove && cause))) return undefined
   const target = otherNodes.find(other => fitsNode(user, other))?.name ?? 'HOST'

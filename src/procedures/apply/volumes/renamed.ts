@@ -12,7 +12,7 @@ import { isNewVolume } from './placement.ts'
 
 const listMounts = (spec: ServiceSpec) => Object.entries(readConstraintsAndMounts(spec).mounts)
 
-/** Refuses to deploy a service with a new, empty volume at the path at which it has another one now. */
+/** Reports an error if a deployment would replace a service's volume with a new, empty volume at the same mount path. */
 export function checkRenamedVolumes(topology: Topology, facts: Facts): readonly Finding[] {
   const stacks = observeStacks(topology, facts)
   const deployed = stacks.flatMap(({ live }) => Object.values(live?.services ?? {}).map(({ spec }) => spec))
@@ -20,7 +20,8 @@ export function checkRenamedVolumes(topology: Topology, facts: Facts): readonly 
     deployed.some(spec => listMounts(spec).some(([, mounted]) => mounted === name))
   const isNew = (volume: Volume): boolean => {
     if (volume.isTracked) return isNewVolume(locateVolume(topology, facts, volume))
-    // The nodes are not queried for untracked volumes. Docker creates such a volume empty, unless it is external or has a driver.
+    // We do not query the nodes for this volume, so we have to infer whether it is new.
+    // Docker creates a missing volume empty, unless the volume is external or has a driver.
     return volume.isCreatedEmpty && !volume.decision?.disposable && !isMounted(volume)
   }
   const replacements = stacks.flatMap(({ services }) =>

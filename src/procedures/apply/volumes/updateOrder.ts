@@ -24,19 +24,24 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
         .filter(([, config]) => config?.Order === 'start-first')
         .map(([key]) => key)
       if (!isWriter || startingFirst.length === 0) return []
-      // Word the two cases differently, so that a review does not hide this warning as one that existed before.
+      // A pull request review hides the warnings that existed before the change.
+      // Use different words if this plan restarts the service, so that the warning then shows up as new.
       const update = wouldRestart(topology, facts, user) ? 'this update' : 'the next update'
       const message = `with start-first, ${update} of service ${user.key} may run two tasks that write to volume ${volume.name}, which corrupts a database`
       const help = `write \`order: stop-first\` in its ${startingFirst.join(' and ')}`
       const finding = createFinding('RB1454', getVolumePlaybookPath(volume), message, help)
-      // A stack that is pinned to a stored release is not deployed from its Compose files.
+      // If `release` is set, that stored release is used instead of the Compose files.
+      // Their settings then do no harm, so just warn.
       const isDeployedDatabase = isDatabase(volume, user) && user.stack.release === undefined
       return isDeployedDatabase ? finding : { ...finding, severity: 'warning' as const }
     }),
   )
 }
 
-/** True only for a database server. SQLite locks its files, so two processes may share them. */
+/**
+ * True if the service is the database server for this volume.
+ * SQLite does not count: it locks its files, so two processes can safely share them.
+ */
 const isDatabase = (volume: Volume, user: VolumeUser): boolean =>
   isDumped(volume.decision) && findDumpingService(volume) === user
 
