@@ -13,13 +13,13 @@ export async function start(argv: readonly string[]): Promise<number> {
       .then(exitAfterOutput)
   })
   try {
-    return await parseAndRun(argv)
+    return await runCommandLine(argv)
   } catch (error) {
     return reportFatalError(error, argv)
   }
 }
 
-async function parseAndRun(argv: readonly string[]): Promise<number> {
+async function runCommandLine(argv: readonly string[]): Promise<number> {
   if (argv.length === 1 && ['--version', '-v', '-V', 'version'].includes(argv[0] ?? '')) return printVersion()
   // yargs is loaded here, where errors are reported: its import fails if the current folder is gone.
   const [{ splitCommandLine }, { answerHelpRequest }, { parseCommandLine, runInvocation }] =

@@ -31,8 +31,8 @@ export function describeDrillCircumstances(report: DrillReport): string {
   return `Run by ${by}${when} with runbook ${tool}; ${setting}.${cluster}`
 }
 
-/** Says which faults were injected, and which of the user's procedures ran, in a sentence each. */
-export function listFaultsAndProcedures({ phases, procedures = [] }: DrillReport): readonly string[] {
+/** Lists what the drill did to the hosts, with a sentence for each phase that injected faults or ran a procedure. */
+export function listInterventions({ phases, procedures = [] }: DrillReport): readonly string[] {
   return phases.flatMap(({ id, kind, steps, startedAt }) => {
     const procedure = procedures.find(({ phase }) => phase === id)
     if (procedure && startedAt !== undefined) return `The phase '${id}' ran ${describeProcedure(procedure)}.`

@@ -5,7 +5,7 @@ import {
   describeDrillResult,
   explainWhyNothingWasMeasured,
   formatDrillHeadline,
-  listFaultsAndProcedures,
+  listInterventions,
   formatObjectiveStatus,
   formatTimeSinceOrigin,
   listClientResults,
@@ -43,7 +43,7 @@ export function buildDrillDocument(
     result: describeDrillResult(report),
     // A simulation proves nothing about real hosts, so its success is not green.
     passed: report.simulated && report.passed === true ? undefined : report.passed,
-    introduction: [...listFaultsAndProcedures(report), describeDrillCircumstances(report)],
+    introduction: [...listInterventions(report), describeDrillCircumstances(report)],
     sections: buildDrillOutline(report).map(withChart),
   }
 }
