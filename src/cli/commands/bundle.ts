@@ -10,7 +10,6 @@ import { BUNDLED_CHECKOUTS_FOLDER, LOCK_FILE } from '../../playbook/stepLock.ts'
 import { listNeededReleases } from '../../procedures/apply/images/wanted.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { Release } from '../../products/images/release.ts'
-import { BUNDLED_RESTIC } from '../../products/restic/facts.ts'
 import { pluralize } from '../../views/layout.ts'
 import { makeBundle } from '../../workflow/bundle/make.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../workflow/plans/rehearsal.ts'
@@ -79,7 +78,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
     pluralize(packages.length, 'package')
   io.out(`${displayPath}: ${contents}; ${formatBytes(bytes)}\n`)
   const { install, version } = topology.docker
-  if (install && !packages.some(({ engine }) => engine !== BUNDLED_RESTIC))
+  if (install && !packages.some(({ engine }) => engine === version))
     io.err(
       `no packages of engine ${version}: where hosts have none yet, put them into ${displayPath}/engine-${version} with all that they depend on, and run this again\n`,
     )

@@ -60,15 +60,16 @@ export async function makeBundle(
   const packages = packagesPerEngine.flat()
   const restic = backup?.restic?.program
   if (restic && 'url' in restic) packages.push(await downloadRestic(folder, restic, io))
-  // Keep the other archives in the bundle's index, because other playbooks may share this bundle folder.
-  const isUnlisted = (archive: Archive): boolean => !archives.some(({ file }) => file === archive.file)
-  const others = (previousList?.archives ?? []).filter(
-    archive => isUnlisted(archive) && existsSync(join(folder, archive.file)),
-  )
+  // Keep the other files in the bundle's index, because other playbooks may share this bundle folder.
+  const listedFiles = new Set([...archives, ...packages].map(({ file }) => file))
+  const isOfOtherPlaybook = ({ file }: Archive | Package): boolean =>
+    !listedFiles.has(file) && existsSync(join(folder, file))
+  const otherArchives = previousList?.archives.filter(isOfOtherPlaybook) ?? []
+  const otherPackages = previousList?.packages.filter(isOfOtherPlaybook) ?? []
   const list: BundleList = {
     format: 'runbook.bundle/1',
-    archives: [...archives, ...others].sort((a, b) => (a.file < b.file ? -1 : 1)),
-    packages,
+    archives: [...archives, ...otherArchives].sort((a, b) => (a.file < b.file ? -1 : 1)),
+    packages: [...packages, ...otherPackages],
   }
   const path = join(folder, BUNDLE_LIST)
   writeAtomically(path, `${JSON.stringify(list, null, 2)}\n`)

@@ -5,6 +5,7 @@ import { formatBytes } from '../../../plan/size.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { findBundledArchive, BUNDLE_HELP, findBundleProblem } from '../../../products/images/bundled.ts'
+import { BUNDLED_RESTIC } from '../../../products/restic/facts.ts'
 import { freeDataMb } from '../os/findings.ts'
 import { listNeededReleases } from './wanted.ts'
 
@@ -40,7 +41,9 @@ function describeBrokenPackagesIfInstallingEngine(topology: Topology, facts: Fac
     (findOutdatedEngineHosts(topology, facts).length > 0 ||
       docker.hosts.some(host => lookUpAnswer(engineQuery(topology, host), facts) === null))
   if (!bundle || !willInstallEngine) return []
-  return bundle.packages.flatMap(({ file, wrong: defect }) =>
-    defect === undefined ? [] : [`${file} ${defect}`],
-  )
+  // The bundle may also list the engines of other playbooks.
+  const engines = [docker.version, ...(docker.through ?? []).map(hop => hop.version), BUNDLED_RESTIC]
+  return bundle.packages
+    .filter(({ engine, wrong }) => engines.includes(engine) && wrong !== undefined)
+    .map(({ file, wrong }) => `${file} ${wrong}`)
 }
