@@ -292,7 +292,8 @@ export const simulateFileCommands: InstantSimulator = (line, host, simulation) =
     const isOfPackage = Object.keys(getOsState(simulation, host).packages).some(name =>
       name.startsWith(newUser),
     )
-    if (newUser !== '' && !isOfPackage && !hasUser(simulation, host, newUser)) return undefined
+    const isAssumed = isOfPackage || simulation.shared['assumesAccounts'] === true
+    if (newUser !== '' && !isAssumed && !hasUser(simulation, host, newUser)) return undefined
     const { owners } = getMutableSimulatedHostState(simulation, host)
     owners[path] = `${newUser || user}:${newGroup || group}`
     return exit(0)

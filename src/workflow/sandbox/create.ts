@@ -115,6 +115,8 @@ export async function createSandboxHosts(
     throw new CommandError(error.exit, error.message, help)
   })
   if (!isBare) addRecordOfApplyToHosts(simulation, playbook, io)
+  // The real hosts may have accounts that the playbook does not create.
+  simulation.shared['assumesAccounts'] = true
   const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }
   addMachines(hosts, playbook.topology)
   writeState(folder, 'hosts', hosts)

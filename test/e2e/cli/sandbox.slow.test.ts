@@ -271,3 +271,21 @@ stacks:
     expect(text.replaceAll(/\s+/g, ' ')).toContain('`runbook sandbox push` works without')
   })
 })
+
+it('assumes that the owner of a file exists, and sends no notice', async () => {
+  const folder = join(top, 'owned')
+  const inside = join(folder, 'sandbox')
+  mkdirSync(folder)
+  writeFileSync(
+    join(folder, 'runbook.yml'),
+    `runbook: 1\nname: app\nhosts: { h1: { address: 127.0.0.1, port: ${port} } }
+notify: { webhook: env:GITHUB_API_URL }
+steps: [{ name: Settings, file: { path: /etc/app.conf, content: new, owner: app } }]\n`,
+  )
+  await expectExit('sandbox up runbook.yml --bare', 0, '', folder)
+  onTestFinished(async () => void (await runbook('sandbox down', inside)))
+  const connectionsBefore = realConnections
+  const { code, text } = await runbook('apply --yes', inside)
+  expect([code, realConnections], text).toEqual([0, connectionsBefore])
+  expect(text).not.toContain('notice')
+})
