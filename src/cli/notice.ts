@@ -22,10 +22,12 @@ export async function announcingEnd(
   // Only a drill's file tells whether it is a rehearsal.
   let isReal = !name.startsWith('drill ')
   let nextCommands: string[] = []
+  let conclusion = ''
   const results: CommandEnding['results'][number][] = []
   const notice: NoticeDraft = {
     notePlaybook: loaded => void (playbook ??= loaded),
     noteDrill: () => void (isReal = true),
+    noteConclusion: text => void (conclusion = text),
     noteResult(result) {
       results.push(result)
       nextCommands = []
@@ -41,7 +43,7 @@ export async function announcingEnd(
     const mayHaveTargets = playbook ? playbook.topology.notify !== undefined : results.length > 0
     if (!isReal || !isWorthTelling || !mayHaveTargets) return
     const { announceEnding } = await import('../workflow/runs/announce.ts')
-    await announceEnding({ command: name, playbook, results, code, error, nextCommands }, io)
+    await announceEnding({ command: name, playbook, results, code, error, conclusion, nextCommands }, io)
   }
   let code: number
   try {

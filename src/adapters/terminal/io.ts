@@ -33,6 +33,8 @@ interface SimulationHooks {
 
 /** Collects what the notice of a command will say. */
 export interface NoticeDraft {
+  /** Notes what a command of several runs has concluded after the last one. */
+  noteConclusion(text: string): void
   /** Called with each playbook that is loaded. The first one names the targets. */
   readonly notePlaybook: (playbook: { readonly topology: Topology; readonly path: string }) => void
   /** Called when a drill is about to contact real hosts. */

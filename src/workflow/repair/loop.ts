@@ -211,7 +211,13 @@ function reportOutcome(
     repair: formatCommand({ verb: 'repair', file: args.file }),
   }
   const [hasRunStages, hasGivenUpHosts] = [attemptedStages.size > 0, consent.givenUp.length > 0]
-  io.err(renderRepairEnd(report, { isDone, hasRunStages, hasGivenUpHosts, reminder, commands }, io.errStyle))
+  const ending = renderRepairEnd(
+    report,
+    { isDone, hasRunStages, hasGivenUpHosts, reminder, commands },
+    io.errStyle,
+  )
+  io.notice?.noteConclusion(ending)
+  io.err(ending)
   if (isDone) return report.risks && !args.dryRun ? exits.atRisk : exits.ok
   if (declinedLossError) return exits.unanswered
   if (assessment.run?.state === 'running') return exits.locked

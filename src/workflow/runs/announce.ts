@@ -22,6 +22,7 @@ export interface CommandEnding {
   readonly results: readonly Parameters<NoticeDraft['noteResult']>[0][]
   readonly code: number
   readonly error: string | undefined
+  readonly conclusion: string
   readonly nextCommands: readonly string[]
 }
 
@@ -84,7 +85,7 @@ async function send(notice: Notice, target: TargetSettings, { path }: Playbook, 
 }
 
 function buildNotice(ending: CommandEnding, { topology, path }: Playbook, operator: string): Notice {
-  const { command, results, code, error = '', nextCommands } = ending
+  const { command, results, code, error = '', conclusion, nextCommands } = ending
   const run = results.at(-1)?.id
   const [event, outcome] = describeOutcome(code, run !== undefined)
   const summaryLines = [...results.map(({ summary }) => summary.trimEnd()), error]
@@ -95,7 +96,8 @@ function buildNotice(ending: CommandEnding, { topology, path }: Playbook, operat
   const omitted = summaryLines.splice(0, summaryLines.length - MAX_SUMMARY_LINES)
   const paragraphs = [
     [...(omitted.length > 0 ? [`... ${omitted.length} earlier lines`] : []), ...summaryLines],
-    [...new Set(nextCommands)],
+    [conclusion.trim()],
+    [...new Set(nextCommands)].filter(line => !conclusion.includes(line)),
     [`${run === undefined ? 'nothing was run' : `run ${run}`}; started by ${operator}`],
   ]
   // Lines are masked before they are shortened, since a part of a secret would no longer be recognized.
