@@ -104,7 +104,8 @@ export function createProgressView(
       notice = text
       draw()
     },
-    suspend: () => screen.end(),
+    // After a signal, the notice and the running steps stay, since the process is about to exit.
+    suspend: () => screen.end(notice === undefined),
     resume: () => screen.begin(),
     async end() {
       isOver = true

@@ -39,10 +39,11 @@ export function createScreen({ stream }: Terminal) {
       output.write(`${toTop}\u001B[?7l${content}\u001B[?7h\u001B[J${rest}`)
       height = lines.length
     },
-    end(): void {
+    /** @param erases true if the frame will be drawn again further down, so that this one would be left behind outdated */
+    end(erases = false): void {
       if (!open) return
       open = false
-      if (height > 0) output.write(`${RESTORE_CURSOR}\u001B[${height}B`)
+      if (height > 0) output.write(`${RESTORE_CURSOR}\u001B[${erases ? 'J' : `${height}B`}`)
       output.release()
       for (const text of buffered.splice(0)) if (text !== '') output.write(`${text}\n`)
       output.write(ANSI_ESCAPE_CODES.CURSOR_SHOW)

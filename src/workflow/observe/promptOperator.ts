@@ -25,7 +25,7 @@ export async function promptOperator(
     for (;;) {
       const answer = parse((await io.question(prompt, cancel)).trim())
       if (answer !== undefined) return answer
-      io.err(`answer with ${expected}, or press Ctrl-C to stop; the run can be resumed later\n`)
+      io.err(`enter ${expected}, or press Ctrl-C and resume the run later\n`)
     }
   }
   const evidence = findExpectedEvidence(schema)

@@ -55,6 +55,17 @@ describe('progress', () => {
     expect(await draw('\n\n')).toEqual(undisturbed)
   })
 
+  it('leaves no outdated frame above a question', async () => {
+    const term = terminal(80, 24)
+    const view = createProgressView(plan, term)
+    await settle()
+    view.tick(startMs)
+    view.suspend()
+    term.writes.push('Go on?\n')
+    expect(term.screen()).toEqual(['Go on?'])
+    await view.end()
+  })
+
   it('shows what runs, then what came of it', async () => {
     const term = terminal(80, 24)
     const view = createProgressView(plan, term)
