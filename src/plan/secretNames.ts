@@ -9,3 +9,8 @@ const SECRET_NAME = new RegExp(`${SECRET_WORDS}|pass$|(?:^|[._-])key$|^auth$`, '
 export function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name)
 }
+
+/** True if plans and reports hide the value of an input or `--set`. Fewer names match, since reviewers must see the rest. */
+export function isSecretInputName(name: string): boolean {
+  return /(password|passwd|passphrase|secret|token|api_?key)$/i.test(name)
+}

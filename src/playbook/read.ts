@@ -172,13 +172,20 @@ export function readPlaybook(
       }),
     )
   const isReadable = !hasErrors(placed)
+  // Nobody is asked for the inputs of an unreadable playbook, so their lack of values is only a consequence.
+  const isUnaskedInput = ({ path: [section, name] }: Finding): boolean =>
+    !isReadable && section === 'inputs' && inputs.missing.some(input => input.name === name)
+  const isFollowUp = (finding: Finding): boolean =>
+    mayFollowFromSchemaError(finding, shape) ||
+    isAboutStandIn(finding, inputs.open) ||
+    isUnaskedInput(finding)
   let cachedDigest: Digest | undefined
   const recheckWithRules = (activeRules: Rules): LoadedPlaybook => {
     const syntaxDiagnostics = [...placed, ...sources.diagnostics]
     const ruleFindings = [
       ...(toleratesRisks ? findings.map(tolerateRisk) : findings),
       ...activeRules(topology),
-    ].filter(finding => !mayFollowFromSchemaError(finding, shape) && !isAboutStandIn(finding, inputs.open))
+    ].filter(finding => !isFollowUp(finding))
     const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...locateFindings(ruleFindings)])
     const resolved = hasErrors(diagnostics)
       ? {}

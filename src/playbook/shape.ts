@@ -77,6 +77,8 @@ function listKeysThatMayBeMeant({ keyword, instancePath, params }: SchemaProblem
 
 /** True if the remaining playbook checks can still run despite this schema error, so that one pass reports more problems. */
 function isNonFatalSchemaError({ keyword, instancePath }: SchemaProblem): boolean {
+  // Any value may be computed from an input, so all later checks depend on its declaration.
+  if (instancePath.startsWith('/inputs/')) return false
   const isInNameOrSteps = /^\/(name$|steps\/)/.test(instancePath)
   return keyword === 'additionalProperties' || keyword === 'uniqueItems' || isInNameOrSteps
 }

@@ -1,10 +1,13 @@
 import { isPlaybookAction } from '../plan/effects.ts'
 import { factKey } from '../plan/fact.ts'
 import { computeQuorumMargins, isMajorityLost, type Margin } from '../plan/quorum.ts'
+import { quote } from '../plan/quote.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
 import { cannotBeUndone, isUndo, listDeletions, stopsRollback } from '../plan/reversible.ts'
 import { isInterrupting } from '../plan/risk.ts'
+import { isSecretInputName } from '../plan/secretNames.ts'
 import type { Step } from '../plan/step.ts'
+import { hideUrlPasswords } from '../plan/urlPasswords.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
 import { shouldAppendHostsToGroupTitle, formatStepNumbers } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
@@ -58,8 +61,24 @@ function countSteps(entries: readonly OutlineEntry[]): number {
   return entries.reduce((sum, { steps }) => sum + steps.length, 0)
 }
 
-/** Summarizes a plan's impact: interrupted services, deleted data, irreversible steps, quorum changes and the result of a simulated run. */
+/** Lists the lines below a plan's title: the values of its inputs, and then its impact. */
 export function listPlanImpacts(report: PlanReport, { folds = false } = {}): readonly ImpactLine[] {
+  return [...listInputLines(report), ...listEffects(report, folds)]
+}
+
+/** The inputs share one line, so that a list that is cut short has all of them or none. */
+function listInputLines({ plan: { inputs = {} } }: PlanReport): readonly ImpactLine[] {
+  const assignments = Object.entries(inputs)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, value]) => {
+      const shown = isSecretInputName(name) ? '(hidden)' : quote(hideUrlPasswords(String(value)))
+      return escapeToOneLine(`${name}=${shown}`)
+    })
+  return assignments.length === 0 ? [] : [{ severity: 'note', label: 'inputs', text: assignments.join(', ') }]
+}
+
+/** Lists interrupted services, deleted data, irreversible steps, quorum changes and the result of a simulated run. */
+function listEffects(report: PlanReport, folds: boolean): readonly ImpactLine[] {
   if (report.unseen) return []
   if (listPendingSteps(report).length === 0)
     return [...(hasMemberDown(report) ? listQuorumChanges(report) : []), ...listRehearsalResultLines(report)]

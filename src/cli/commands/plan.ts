@@ -16,6 +16,7 @@ import type { ShowFiles } from '../../workflow/plans/currentFiles.ts'
 import { planAfter } from '../../workflow/plans/planAfter.ts'
 import {
   type PlanDetailFlags,
+  redirectResult,
   renderPlan,
   getPlanReport,
   savePlanOrSnapshot,
@@ -59,7 +60,14 @@ export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
   readonly runsDir?: string
 }
 
-export async function plan(typed: PlanArgs, io: Io): Promise<number> {
+export function plan(args: PlanArgs, io: Io): Promise<number> {
+  const { out, ...withoutOut } = args
+  // A saved plan is JSON, so a file that is named after another chosen format is meant to get that format.
+  const isDocument = args.format !== 'json' && out?.endsWith(`.${args.format}`) === true
+  return isDocument ? showPlan(withoutOut, redirectResult(out, io)) : showPlan(args, io)
+}
+
+async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
   const args = mergeSelectionFlags(typed, io.cwd)
   const loaded = await loadPlaybookToApply(args.file, io, args.prune, args.without, args.only)
   const playbook = applyMayFailFlag(loaded, args.mayFail)

@@ -6,6 +6,7 @@ import { getSandbox } from '../../adapters/terminal/sandbox.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
 import { listMissingHosts } from '../../plan/only.ts'
 import { isUndo } from '../../plan/reversible.ts'
+import { isSecretInputName } from '../../plan/secretNames.ts'
 import { withStartTime } from '../../plan/startTime.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import { escapeForDisplay } from '../../plan/visible.ts'
@@ -30,9 +31,6 @@ interface ReportArgs {
   readonly out?: string
   readonly runsDir: string
 }
-
-/** The names of variables whose values a report hides, although they were not given as secrets. */
-const SECRET_NAME = /(password|passwd|passphrase|secret|token|api_?key)$/i
 
 /** Prints the report of a run from its folder, without contacting a host or reading a secret. */
 export function report(args: ReportArgs, io: Io): number {
@@ -100,7 +98,7 @@ function listRemarks({ at, origin, past }: StoredRun): readonly string[] {
 /** The journal has its secrets masked already. A report is passed on, so it also hides what only looks like one. */
 function withTextsMasked(document: ReportDocument, { inputs }: RunRecord): ReportDocument {
   const redact = createRedact()
-  for (const [name, value] of inputs) if (SECRET_NAME.test(name)) redact.add(value)
+  for (const [name, value] of inputs) if (isSecretInputName(name)) redact.add(value)
   const mask = (_: string, value: unknown): unknown =>
     typeof value === 'string' ? escapeForDisplay(hideUrlPasswords(redact.text(value))) : value
   return JSON.parse(JSON.stringify(document), mask) as ReportDocument

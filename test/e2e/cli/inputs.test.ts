@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
@@ -92,4 +92,32 @@ it('needs no input to resume a run on another machine', async () => {
   )
   expect(code, text).toBe(0)
   expect((await site.type('runbook report')).text).toContain('| ticket | OPS-7 |')
+})
+
+it('lists the values in each form of the plan, and hides what looks like a secret', async () => {
+  const site = await open()
+  rewritePlaybook(site, text =>
+    text.replace('inputs:', '$&\n  token: { description: T, default: t0ps3cret }'),
+  )
+  const plan = 'runbook plan move.yml --set ticket=OPS-7 --set to=h2 --set note=ftp://ann:pa55@h/'
+  await site.type(`${plan} --format html -o plan.html`)
+  const page = readFileSync(join(site.folder, 'plan.html'), 'utf8')
+  expect(page).toMatch(/^<!doctype html>/)
+  const print = async (format: string) =>
+    (await site.type(`${plan} --format ${format}`)).stdout.replaceAll(/\s+/g, ' ')
+  for (const form of [await print('text'), await print('md'), page]) {
+    expect(form).toMatch(/inputs: note=\S*ann:\S+ ticket=OPS-7, to=h2, token=\S*hidden\S*, workers=8/)
+    expect(form).not.toMatch(/t0ps3cret|note=\S*pa55/)
+  }
+})
+
+it.each([
+  ['default: 8', 'defualt: 8'],
+  ['type: integer', 'typ: integer'],
+  ['pause: Go on?', 'pause: Go on?, whne: true'],
+])('reports only the misspelt key if %s becomes %s', async (right, wrong) => {
+  const site = await open()
+  rewritePlaybook(site, text => text.replace(right, wrong))
+  const { text } = await site.type('runbook validate move.yml')
+  expect(text.match(/error\[\w+/g)).toEqual(['error[RB0122'])
 })

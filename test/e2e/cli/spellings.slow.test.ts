@@ -73,7 +73,7 @@ describe('other spellings', () => {
 
 describe('files and JSON', () => {
   it('says that a saved plan is JSON, and writes other formats with show', async () => {
-    expect((await run('plan --offline --format html -o page.html')).err).toContain('always JSON')
+    expect((await run('plan --offline -o page.html')).err).toContain('always JSON')
     expect(await run('show page.html --format html -o real.html')).toMatchObject({ code: 0, out: '' })
     expect(readFileSync('real.html', 'utf8')).toMatch(/^<!doctype html/i)
     await expect(run('show page.html -o ./page.html')).rejects.toThrow('would overwrite')
