@@ -172,6 +172,8 @@ export type Event = { readonly at: string } & (
   | {
       readonly kind: 'run-ended'
       readonly outcome: Outcome
+      /** Set if the outcome is 'failed' only because questions lack an answer, or because the operator cancelled a wait. */
+      readonly shownAs?: 'waiting' | 'stopped'
       /** Steps that were not started because they would have broken a quorum. */
       readonly held?: readonly HeldStep[]
     }

@@ -5,7 +5,7 @@ import type { HostName, Plan, Step } from '../plan/step.ts'
 import { Cleanup } from './cleanup.ts'
 import type { Event, Outcome } from './event.ts'
 import { createFactCache } from './factCache.ts'
-import { applyEvents, createRunState, type Run, isWaitingForAnswer } from './fold.ts'
+import { applyEvents, createRunState, type Run, isStopFailure, isWaitingForAnswer } from './fold.ts'
 import { recordUnheardSteps } from './recall.ts'
 import { Recorder } from './recorder.ts'
 import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
@@ -52,7 +52,9 @@ export async function executePlan(
       : await new Scheduler(plan, recorder, context, cleanup, options).runSteps()
     if (options.signal.aborted || !isWaitingForAnswer(recorder.run)) await cleanup.start()
     const outcome = determineRunOutcome(recorder.run)
-    recorder.record({ kind: 'run-ended', outcome, ...(blockedSteps.length > 0 && { held: blockedSteps }) })
+    const shownAs = outcome === 'failed' && findHarmlessEnding(recorder.run)
+    const held = blockedSteps.length > 0 && { held: blockedSteps }
+    recorder.record({ kind: 'run-ended', outcome, ...(shownAs && { shownAs }), ...held })
     return recorder.run
   } finally {
     if (!options.sessions) await sessions.closeAll()
@@ -112,6 +114,11 @@ function recordDecisionsOnFailedRequests({ run, record }: Recorder, { requests }
   if (!requests) return
   for (const [step, done] of requests.decisions)
     if (run.steps.get(step)?.state === 'in-doubt') record({ kind: 'assumed', step, done, by: requests.by })
+}
+
+function findHarmlessEnding(run: Run): 'waiting' | 'stopped' | undefined {
+  if (run.steps.values().every(({ failure }) => !failure || isStopFailure(failure))) return 'stopped'
+  return isWaitingForAnswer(run) ? 'waiting' : undefined
 }
 
 function determineRunOutcome(run: Run): Outcome {

@@ -8,6 +8,7 @@ import type { ChangeEvent, ChangeRequest } from './change.ts'
 import { nameTarget, type Schedule } from './settings.ts'
 import type { ClusterHealth } from './health.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
+import { hasOpenQuestion } from './statusTexts.ts'
 
 /** Plans in notifications are truncated, because chat services cut off or reject long messages. */
 const MAX_PLAN_LINES = 60
@@ -20,7 +21,7 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
   const show = `runbook team show ${change}`
   if (event.kind === 'ended') {
     const { code, isDropped } = event
-    const [kind, ending] = describeChangeEnding(code, isDropped)
+    const [kind, ending] = describeChangeEnding(code, isDropped, output)
     const body = joinParagraphs(output, origin, planText, show)
     return { id: `${change} ended`, event: kind, subject: `${name} ${ending}`, change, code, body }
   }
@@ -39,8 +40,13 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
   }
 }
 
-function describeChangeEnding(code: number, isDropped: boolean): readonly [Notice['event'], string] {
+function describeChangeEnding(
+  code: number,
+  isDropped: boolean,
+  said: string,
+): readonly [Notice['event'], string] {
   if (code === exits.ok) return ['done', 'is applied']
+  if (hasOpenQuestion({ code, said })) return ['waits', 'waits for an answer']
   return isDropped ? ['dropped', 'ended without being applied'] : ['failed', `failed with exit code ${code}`]
 }
 

@@ -1,13 +1,14 @@
 import { visitNestedObjects } from '../plan/collections.ts'
 import { factKey } from '../plan/fact.ts'
 import { formatModeForHost } from '../plan/fileMode.ts'
+import { allowsSkip, type Question } from '../plan/questions.ts'
 import { quote } from '../plan/quote.ts'
 import { rateRisk } from '../plan/risk.ts'
 import { showCheck, showOp } from '../plan/show.ts'
 import type { Check, Command, FactRef, Host, Op, Step, Value } from '../plan/step.ts'
 import { listCommandValues } from '../plan/unknowns.ts'
 import { replaceInvisibleCharsAndCiLogCommands, escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
-import { BASH_HEAD } from './bashHead.ts'
+import { BASH_HEAD, CONFIRM_FUNCTION } from './bashHead.ts'
 import * as overview from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 import { getManualChecks, type FactDefinitions } from './printableRunbook.ts'
@@ -36,6 +37,7 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     ),
     '',
     BASH_HEAD,
+    ...(pending.some(step => step.run.some(isConfirmation)) ? [CONFIRM_FUNCTION] : []),
     '',
     "# host  user@address  port  jump host  how commands become root's",
     ...Object.values(hosts).map(host => renderHostLine(host, script)),
@@ -50,6 +52,8 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
 
 const NO_CLEANUP_WARNING =
   "echo 'If this script stops, it does not run the steps under rescue and always: do them by hand.' >&2"
+
+const isConfirmation = (op: Op): op is Question => 'ask' in op && allowsSkip(op.answer)
 
 /** The variables of an exported bash script: one for each secret, each file and each value looked up at run time. */
 class ScriptScope {
@@ -102,11 +106,15 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
     `title ${quote(`${number}. ${step.title}`)}`,
     ...(step.given === undefined ? [] : [`${renderAskingIfStepApplies(step.given, script)} || return 0`]),
     ...(goal.length === 0 ? [] : [`if ${goal.map(askOnce).join(' && ')}; then return 0; fi`]),
+    // A confirmation may take long, so the preconditions are checked after it.
+    ...step.run
+      .filter(isConfirmation)
+      .map(({ ask }) => `confirm ${quote(escapeForDisplay(ask))} || return 0`),
     ...requires.map(check =>
       orStop(renderManualCheck(check, ASK_FOR_PRECONDITION, script), `${step.id} may not begin`),
     ),
     ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
-    ...step.run.flatMap(op => renderOperation(op, step, script)),
+    ...step.run.filter((op): boolean => !isConfirmation(op)).flatMap(op => renderOperation(op, step, script)),
     ...goal.map(check =>
       orStop(renderManualCheck(check, askUntilTrue(step), script), `${step.id} did not reach its goal`),
     ),

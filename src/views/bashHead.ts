@@ -71,3 +71,12 @@ late() { # NAME HOST WHAT secret|open FILTER [EMPTY-IF-SAYS]: a value that is kn
   [ -n "$text" ] || stop "$3 on $2 is empty"
   printf -v "$1" %s "$text"
 }`
+
+/** Asks the question of a step with `confirm`, and fails if the step is to be skipped. */
+export const CONFIRM_FUNCTION = `confirm() {
+  local said
+  while read -r -p "$1 (yes / skip / stop) " said </dev/tty; do
+    case $said in y | yes) return 0 ;; skip) return 1 ;; stop) break ;; esac
+  done
+  stop 'not agreed to'
+}`

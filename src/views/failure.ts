@@ -3,7 +3,7 @@ import { isObject, matchesSubset } from '../plan/check.ts'
 import { CAUSE_PREFIX } from '../plan/failureCause.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Json } from '../plan/step.ts'
-import type { Failure } from '../run/event.ts'
+import type { Event, Failure } from '../run/event.ts'
 import { isStopFailure } from '../run/fold.ts'
 import { collapseMultilineArguments, collapseVariables, formatDuration } from './layout.ts'
 
@@ -11,6 +11,17 @@ import { collapseMultilineArguments, collapseVariables, formatDuration } from '.
 export function labelFailure(failure: Failure): string {
   if (isStopFailure(failure)) return 'cancelled'
   return 'unanswered' in failure ? 'unanswered' : 'FAILED'
+}
+
+/** The word for how the last attempt in these events has ended. */
+export function labelEnding(events: readonly Event[]) {
+  const last = events.at(-1)
+  if (last?.kind !== 'run-ended') return 'not ended'
+  if (last.shownAs || last.outcome !== 'failed') return last.shownAs ?? last.outcome
+  // The journals of earlier versions lack `shownAs`.
+  const attempt = events.slice(events.findLastIndex(({ kind }) => kind === 'run-started') + 1)
+  const failures = attempt.filter(event => event.kind === 'step-failed').map(({ failure }) => failure)
+  return failures.length > 0 && failures.every(failure => 'unanswered' in failure) ? 'waiting' : 'failed'
 }
 
 const isCause = (line: string): boolean => line.startsWith(CAUSE_PREFIX)
@@ -22,7 +33,10 @@ export function describeFailure(failure: Failure): string {
     case 'unobservable':
       return `${failure.host} could not be queried: ${failure.detail}`
     case 'interrupted':
-      return failure.refused ? failure.detail : `interrupted on ${failure.host}: ${failure.detail}`
+      if (failure.unanswered !== undefined) return `nobody has answered: ${failure.unanswered}`
+      return failure.refused || failure.declined
+        ? failure.detail
+        : `interrupted on ${failure.host}: ${failure.detail}`
     case 'fenced':
       return `${failure.host} is locked by somebody else: ${failure.detail}`
     case 'diverged':

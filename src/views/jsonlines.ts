@@ -1,5 +1,6 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import { escapeInvisibleInJson } from '../plan/visible.ts'
+import type { Event } from '../run/event.ts'
 import type { View } from './view.ts'
 
 /** Prints each run event as one line of JSON. The first event also carries the format's name and version. */
@@ -9,8 +10,7 @@ export function createJsonLinesView(
 ): View {
   return {
     show(event) {
-      const document = event.kind === 'run-started' ? { format: 'runbook.events/1', ...event } : event
-      write(`${escapeInvisibleInJson(canonicalJson(document))}\n`)
+      write(`${escapeInvisibleInJson(canonicalJson(toDocument(event)))}\n`)
     },
     tick: () => {},
     showNotice: text => writeNotice(`${text}\n`),
@@ -18,4 +18,11 @@ export function createJsonLinesView(
     resume: () => {},
     end: () => Promise.resolve(),
   }
+}
+
+function toDocument(event: Event): object {
+  if (event.kind === 'run-started') return { format: 'runbook.events/1', ...event }
+  if (event.kind !== 'run-ended') return event
+  const { shownAs, ...ending } = event
+  return { ...ending, outcome: shownAs ?? ending.outcome }
 }

@@ -2,11 +2,11 @@ import { hasLateCondition } from '../plan/actionKinds.ts'
 import { factKey } from '../plan/fact.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
-import { describeFailure, labelFailure } from './failure.ts'
+import { describeFailure, labelEnding, labelFailure } from './failure.ts'
 import { collapseMultilineArguments, pluralize, formatDuration } from './layout.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
-import { type FactDescriptions, describeWhatStepWaitsFor } from './waiting.ts'
+import { type FactDescriptions, describeWhatStepWaitsFor, formatScalar } from './waiting.ts'
 
 /** A step that is silent for this long gets a heartbeat line, because CI systems kill silent jobs. */
 const HEARTBEAT_MS = 30_000
@@ -107,12 +107,12 @@ export function createLogView(
 function formatRunEventAsLogLine(event: Event): string | undefined {
   if (event.kind === 'run-started')
     return `run ${event.run} ${event.resumed ? 'resumes' : 'begins'}: ${event.name}, ${pluralize(event.steps, 'step')}`
-  if (event.kind === 'run-ended') return `run ended: ${event.outcome}`
+  if (event.kind === 'run-ended') return `run ended: ${labelEnding([event])}`
   if (event.kind === 'cleanup-started') return `cleaning up: ${pluralize(event.steps.length, 'step')}`
   if (event.kind === 'op-started') return `$ ${collapseMultilineArguments(event.shown)}`
   if (event.kind === 'output') return `| ${event.line}`
   if (event.kind === 'op-ended' && event.code !== 0) return `exit code ${event.code}`
-  if (event.kind === 'answered') return `answered by ${event.by}`
+  if (event.kind === 'answered') return `answered by ${event.by}: ${formatScalar(event.answer)}`
   if (event.kind === 'assumed') return `${event.by} marked the step as ${event.done ? 'done' : 'not done'}`
   return undefined
 }

@@ -1,9 +1,10 @@
 // The report of a run. Each section is a function of the plan and the journal.
 import { formatScalar } from './waiting.ts'
 import { hasLateCondition } from '../plan/actionKinds.ts'
+import { allowsSkip } from '../plan/questions.ts'
 import type { Json, Plan, Step, StepId } from '../plan/step.ts'
-import type { Event, Outcome } from '../run/event.ts'
-import type { Run, StepRun } from '../run/fold.ts'
+import type { Event } from '../run/event.ts'
+import { isStopFailure, type Run, type StepRun } from '../run/fold.ts'
 import { sanitizeOutput } from './clean.ts'
 import {
   type Block,
@@ -14,7 +15,13 @@ import {
   section,
   table,
 } from './document.ts'
-import { describeFailure, getFailureOutputTail, listFailureDetails } from './failure.ts'
+import {
+  describeFailure,
+  getFailureOutputTail,
+  labelEnding,
+  labelFailure,
+  listFailureDetails,
+} from './failure.ts'
 import { formatDuration, pluralize } from './layout.ts'
 import { isObject } from '../plan/check.ts'
 
@@ -35,24 +42,22 @@ const MAX_OUTPUT_LINES = 50
 export function buildRunDocument(record: RunRecord): ReportDocument {
   const { verb, plan, events, inputs, remarks, provenance } = record
   const attempts = listAttempts(events)
-  const outcome = attempts.at(-1)?.outcome
-  const isWaiting =
-    outcome === 'failed' && listFailures(record).every(({ failure }) => 'unanswered' in failure)
+  const outcome = attempts.at(-1)?.outcome ?? 'not ended'
   const [first] = attempts
   const beginning = first && `Run by ${first.by} on ${formatDateAndTime(first.startedAt)} UTC.`
-  const attemptRows = attempts.map(({ by, startedAt, endedAt, outcome: end, waits }) => [
+  const attemptRows = attempts.map(({ by, startedAt, endedAt, outcome: end }) => [
     formatDateAndTime(startedAt),
     by,
     formatTimeBetween(startedAt, endedAt),
-    end === 'failed' && waits ? 'waited for an answer' : (end ?? 'not ended'),
+    end === 'waiting' ? 'waited for an answer' : (end ?? 'not ended'),
   ])
   return {
     title: `${plan.name}: ${verb}`,
-    result: isWaiting ? 'waiting for an answer' : RESULTS[outcome ?? 'none'],
-    passed: outcome === 'done' || (outcome === 'failed' && !isWaiting ? false : null),
+    result: RESULTS[outcome],
+    passed: outcome === 'done' || (outcome === 'failed' ? false : null),
     introduction: [beginning ?? 'The run has not begun.', ...remarks],
     sections: [
-      section(isWaiting ? 'Open questions' : 'Failures', ...describeFailures(record)),
+      section(FAILURE_HEADINGS[outcome] ?? 'Failures', ...describeFailures(record)),
       section('Inputs', ...tableUnlessEmpty(['name', 'value'], inputs)),
       section('Attempts', ...tableUnlessEmpty(['started (UTC)', 'by', 'took', 'result'], attemptRows)),
       section(
@@ -66,12 +71,20 @@ export function buildRunDocument(record: RunRecord): ReportDocument {
   }
 }
 
-const RESULTS: { readonly [outcome in Outcome | 'none']: string } = {
+type Ending = ReturnType<typeof labelEnding>
+
+const FAILURE_HEADINGS: { readonly [outcome in Ending]?: string } = {
+  waiting: 'Open questions',
+  stopped: 'Cancelled steps',
+}
+
+const RESULTS: { readonly [outcome in Ending]: string } = {
+  waiting: 'waiting for an answer',
   done: 'done',
   failed: 'failed',
   stopped: 'stopped before its end',
   'in-doubt': 'the outcome of a step is unknown',
-  none: 'not ended: it is still running, or its controller was killed',
+  'not ended': 'not ended: it is still running, or its controller was killed',
 }
 
 const tableUnlessEmpty = (head: readonly string[], rows: readonly (readonly Cell[])[]): readonly Block[] =>
@@ -82,16 +95,13 @@ const formatTimeBetween = (from?: string, to?: string): string =>
 
 /** An attempt that was killed lasted until its last event. */
 function listAttempts(events: readonly Event[]) {
-  const attempts: { by: string; startedAt: string; endedAt: string; outcome?: Outcome; waits?: boolean }[] =
-    []
-  for (const event of events) {
+  const attempts: { by: string; startedAt: string; endedAt: string; outcome?: Ending }[] = []
+  for (const [i, event] of events.entries()) {
     if (event.kind === 'run-started')
       attempts.push({ by: event.by ?? 'an unrecorded operator', startedAt: event.at, endedAt: event.at })
     const attempt = attempts.at(-1)
     if (attempt) attempt.endedAt = event.at
-    if (attempt && event.kind === 'step-failed')
-      attempt.waits = attempt.waits !== false && 'unanswered' in event.failure
-    if (attempt && event.kind === 'run-ended') attempt.outcome = event.outcome
+    if (attempt && event.kind === 'run-ended') attempt.outcome = labelEnding(events.slice(0, i + 1))
   }
   return attempts
 }
@@ -106,6 +116,7 @@ function listFailures({ plan, run }: RunRecord) {
 function describeFailures(record: RunRecord): readonly Block[] {
   return listFailures(record).flatMap(({ step, failure }): readonly Block[] => {
     if ('unanswered' in failure) return [`${step.title}: ${failure.unanswered}`]
+    if (isStopFailure(failure)) return [`${step.title}: ${describeFailure(failure)}`]
     const output = getFailureOutputTail(failure).map(line => `| ${sanitizeOutput(line)}`)
     const lines = [...listFailureDetails(failure), ...output]
     return [`${step.title}: ${describeFailure(failure)}`, ...(lines.length > 0 ? [{ lines }] : [])]
@@ -121,7 +132,9 @@ function listDecisions({ plan, events }: RunRecord): readonly (readonly string[]
     const add = (...cells: string[]) => rows.push([formatDateAndTime(event.at), ...cells])
     if (event.kind === 'answered') {
       const op = steps.get(event.step)?.run[event.op]
-      add(event.by, op && 'ask' in op ? op.ask : getTitle(event.step), describeAnswer(event.answer))
+      const question = op && 'ask' in op ? op : undefined
+      const isStop = event.answer === false && allowsSkip(question?.answer ?? null)
+      add(event.by, question?.ask ?? getTitle(event.step), isStop ? 'stop' : describeAnswer(event.answer))
     }
     if (event.kind === 'assumed')
       add(event.by, `Did '${getTitle(event.step)}' complete?`, formatScalar(event.done))
@@ -143,7 +156,7 @@ function describeAnswer(answer: Json): string {
 
 function nameStepResult(step: Step, { state, how, lacks, skipped, failure }: StepRun): string {
   if (state === 'waiting') return 'not started'
-  if (state === 'failed') return failure && 'unanswered' in failure ? 'unanswered' : 'failed'
+  if (state === 'failed') return failure ? labelFailure(failure).toLowerCase() : 'failed'
   if (state !== 'done') return 'outcome unknown'
   if (how === 'assumed') return 'assumed done'
   if (how === 'changed') return 'done'

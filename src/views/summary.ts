@@ -75,14 +75,18 @@ function countStepsByOutcome({ plan, run }: RunReport) {
 
 /** Lists the planned commands whose step had nothing left to do when its turn came. */
 const listUnneededCommands = ({ fidelity, run }: RunReport) =>
-  fidelity?.missing.filter(({ step }) => run.steps.get(step)?.how === 'already') ?? []
+  fidelity?.missing.filter(({ step }) => {
+    const { how, skipped } = run.steps.get(step) ?? {}
+    return how === 'already' && !skipped
+  }) ?? []
 
 /** Compares the run with its plan, if they differ. That a failed run has left commands out is no news. */
 function renderCommandCounts(report: RunReport): readonly string[] {
   const { fidelity, run, isVerbose = false } = report
   if (fidelity === undefined) return []
   const unneeded = listUnneededCommands(report).length
-  const hasDeviated = fidelity.missing.length > unneeded || fidelity.repeated > 0
+  const skipped = fidelity.missing.filter(({ step }) => run.steps.get(step)?.skipped).length
+  const hasDeviated = fidelity.missing.length > unneeded + skipped || fidelity.repeated > 0
   const isShown = fidelity.unplanned.length > 0 || (run.outcome === 'done' && (hasDeviated || isVerbose))
   return isShown ? [formatStepsRunVersusPlanned(fidelity, unneeded)] : []
 }
@@ -142,7 +146,9 @@ function renderDrainedHosts({ plan, run }: RunReport, style: Style): readonly st
 }
 
 function renderHintForEdits({ plan, run, isPlainResume }: RunReport): readonly string[] {
-  const hasOnlyQuestions = [...run.steps.values()].every(({ failure }) => !failure || 'unanswered' in failure)
+  const hasOnlyQuestions = [...run.steps.values()].every(
+    ({ failure }) => !failure || 'unanswered' in failure || 'declined' in failure,
+  )
   const mayNeedEdit = run.outcome === 'failed' && !hasOnlyQuestions
   return plan.procedure && mayNeedEdit && isPlainResume
     ? ['If you correct the playbook, add --edited to this command:']

@@ -10,6 +10,7 @@ import type { Event } from '../../run/event.ts'
 import { readJournal } from '../../run/journal.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import { labelEnding } from '../../views/failure.ts'
 import { alignColumns } from '../../views/layout.ts'
 import { readOriginIfIntact, listRunIds } from '../../workflow/runs/runFolder.ts'
 import { openHostSessions } from '../../workflow/observe/hostSessions.ts'
@@ -56,7 +57,6 @@ function printLocalHistory(runsDir: string, json: boolean, io: Io): number {
 function formatRunColumns({
   id,
   outcome,
-  waits,
   changed,
   plan,
   inventory,
@@ -68,14 +68,12 @@ function formatRunColumns({
     ...(only.length === 0 ? [] : [`only ${only.join(', ')}`]),
     ...(without.length === 0 ? [] : [`without ${without.join(', ')}`]),
   ]
-  return [id, waits ? 'waiting' : outcome, `${changed} changed`, `plan ${plan.slice(0, 12)}`, scope.join(' ')]
+  return [id, outcome, `${changed} changed`, `plan ${plan.slice(0, 12)}`, scope.join(' ')]
 }
 
 interface RunSummary {
   readonly id: string
   readonly outcome: string
-  /** Set if the run has failed only for lack of an answer. */
-  readonly waits?: true
   readonly changed: number
   readonly plan: string
   readonly inventory?: string
@@ -91,15 +89,9 @@ function summarizeRun(id: string, path: string): RunSummary {
     return { id, outcome: `unreadable (${(error as Error).message})`, changed: 0, plan: '' }
   }
   const first = events.find(event => event.kind === 'run-started')
-  const last = events.at(-1)
-  const lastAttempt = events.slice(events.findLastIndex(({ kind }) => kind === 'run-started'))
-  const failures = lastAttempt.filter(event => event.kind === 'step-failed').map(({ failure }) => failure)
-  const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed'
-  const waits = hasFailed && failures.length > 0 && failures.every(failure => 'unanswered' in failure)
   return {
     id,
-    outcome: last?.kind === 'run-ended' ? last.outcome : 'not ended',
-    ...(waits && { waits }),
+    outcome: labelEnding(events),
     changed: events.filter(event => event.kind === 'step-done' && event.how === 'changed').length,
     plan: first?.plan ?? '',
     ...(first?.without && { without: first.without }),

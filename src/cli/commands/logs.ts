@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { requireNoRunId } from '../../adapters/terminal/runId.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { suggestName } from '../../plan/nearest.ts'
@@ -44,6 +45,7 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   const mostLines = args.tail ?? (args.since === undefined ? DEFAULT_LINES : MAX_LOG_LINES)
   if (!Number.isInteger(mostLines) || mostLines < 1)
     throw new CommandError('usage', '--tail takes a whole number of 1 or more')
+  requireNoRunId(args.what)
   requirePlaybookLast(args, io)
   const { topology, folder } = await loadValidPlaybook(args.file, io)
   const { source, hosts } = selectTarget(args, topology)

@@ -6,6 +6,7 @@ import { describeDrillResult } from '../../drills/report/content.ts'
 import { buildSavedDrillReport } from '../../drills/reports.ts'
 import { isMajorityLost } from '../../plan/quorum.ts'
 import { readSavedPlan } from '../../plan/saved.ts'
+import { labelEnding, labelFailure } from '../../views/failure.ts'
 import { plainStyle, pluralize } from '../../views/layout.ts'
 import { describeQuorumFailureTolerance, formatMembersUp } from '../../views/quorumText.ts'
 import { renderPlanText } from '../../views/text.ts'
@@ -181,12 +182,14 @@ function describeRuns(runsDir: string): readonly Entry[] {
       const entry = { anchor: `run-${id}`, facts: [['Run', id]] as const }
       try {
         const { plan, origin, past } = loadRun(runsDir, id)
-        const last = past.events.at(-1)
-        const state = last?.kind === 'run-ended' ? last.outcome : 'not ended'
+        const state = labelEnding(past.events)
         const results = new Map<string, string>()
         for (const event of past.events)
           if (event.kind === 'step-done' || event.kind === 'step-failed')
-            results.set(event.step, event.kind === 'step-done' ? event.how : 'failed')
+            results.set(
+              event.step,
+              event.kind === 'step-done' ? event.how : labelFailure(event.failure).toLowerCase(),
+            )
         const steps = plan.steps
           .filter(step => results.get(step.id) !== 'already')
           .map(step => `${results.get(step.id) ?? 'not done'}: ${step.title}`)
@@ -194,7 +197,7 @@ function describeRuns(runsDir: string): readonly Entry[] {
           ...entry,
           title: `${plan.name}: ${nameWithInventory(origin.named, origin.inventory)}`,
           state,
-          tone: state === 'done' ? 'good' : state === 'not ended' ? 'warn' : 'bad',
+          tone: state === 'done' ? 'good' : state === 'not ended' || state === 'waiting' ? 'warn' : 'bad',
           facts: [...entry.facts, ['Started', `${formatTime(past.events[0]?.at)}, outside team mode`]],
           texts: [{ title: 'Plan', text: steps.join('\n') }],
         }

@@ -11,6 +11,7 @@ import {
 } from './statusComment.ts'
 import { CommandError, type ExitName, exits } from '../../adapters/terminal/exit.ts'
 import type { StoredRun } from '../runs/runFolder.ts'
+import { labelEnding } from '../../views/failure.ts'
 import { formatDuration, pluralize } from '../../views/layout.ts'
 import { replayJournal } from '../runs/openCommands.ts'
 import { renderInlineCode, escapeMarkdown, renderOmittedCount } from '../../views/markdownText.ts'
@@ -55,7 +56,7 @@ function describeFailure(failure: Failure): string {
     case 'unobservable':
       return "a host's state could not be read"
     case 'interrupted':
-      return 'runbook could not continue'
+      return failure.unanswered === undefined ? 'runbook could not continue' : 'its question has no answer'
     case 'diverged':
       return 'the hosts differ from what the plan expects'
     case 'fenced':
@@ -109,6 +110,12 @@ function describeRun(
   ]
   const [host = 'HOST'] = listHostsToLock(run.plan)
   const byHand = `runbook resume --from-host ${host} ${file}`
+  if (labelEnding(run.past.events) === 'waiting')
+    return {
+      headline: `waiting for an answer after ${changes}`,
+      details: details.filter(text => text !== ''),
+      next: `answer in a terminal: \`${byHand}\``,
+    }
   return {
     headline: `${outcome === 'stopped' ? 'stopped' : 'failed'} after ${changes}`,
     details: details.filter(text => text !== ''),

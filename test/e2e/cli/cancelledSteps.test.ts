@@ -30,6 +30,7 @@ it.each(['', ' --on-failure rollback'])(
     const { code, text, next } = await site.type(`runbook apply own.yml --yes${flags}`)
     expect(code, text).toBe(130)
     expect(text).toMatch(/own: stopped, 1 change .*1 cancelled.*cancelled: Await the port/)
+    expect((await site.type('runbook history')).text).toMatch(/^\S+ stopped /)
     expect(text).not.toMatch(/failed|--edited/i)
     expect(next).toEqual([expect.stringMatching(/^runbook resume \S+$/)])
   },

@@ -1,6 +1,11 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { buildChangeNotice } from '../../../src/team/noticeTexts.ts'
+import { labelEnding } from '../../../src/views/failure.ts'
+import { describeJobEnding } from '../../../src/workflow/reviews/outcome.ts'
+import { loadRun } from '../../../src/workflow/runs/runFolder.ts'
 import { operate, rewritePlaybook } from './operated.ts'
 
 const HEAD =
@@ -54,7 +59,7 @@ it('confirms each item with yes, skip or stop', async () => {
   expect(await site.type('runbook resume', 'stop')).toMatchObject({ code: 15 })
   expect(await site.type('runbook resume', 'y')).toMatchObject({ code: 0 })
   expect(['a', 'b', 'c'].map(name => read('h1', name))).toEqual([undefined, 'new', 'new'])
-  expect((await script('report')).text).toMatch(/\| Write a on h1 \| h1 \| skipped/)
+  expect((await script('report')).text).toMatch(/Write b\? \| stop .*\| Write a on h1 \| h1 \| skipped/)
 })
 
 it('does not ask again for a confirmed step that has failed', async () => {
@@ -73,4 +78,63 @@ it('refuses to confirm the copy of a folder, which is many steps', async () => {
   rewritePlaybook(site, () => `${HEAD}  - { name: Copy, confirm: Go?, file: { source: pages, path: /srv } }`)
   const { code, text } = await script('validate slots.yml')
   expect([code, text]).toEqual([10, expect.stringContaining("the copy of a folder cannot have 'confirm'")])
+})
+
+it('calls a waiting run failed neither in JSON, nor in its log, a pull request or a notice of team mode', async () => {
+  const { site, script } = await open(CONFIRM)
+  const { code, stdout: said } = await script('apply slots.yml --yes')
+  const events = (await script('resume --json')).stdout.trim().split('\n')
+  expect(JSON.parse(events.at(-1) ?? '')).toMatchObject({ kind: 'run-ended', outcome: 'waiting' })
+  expect(JSON.parse((await script('history --json')).stdout)).toMatchObject({ outcome: 'waiting' })
+
+  const run = loadRun(join(site.folder, '.runbook/runs'), undefined)
+  const log = readFileSync(join(run.at.folder, 'output.log'), 'utf8')
+  expect(log).toMatch(/nobody has answered: Write a\?\n.*run ended: waiting\n$/)
+  const job = { result: code, run, isContinued: false, seconds: 1, verdict: undefined }
+  expect(describeJobEnding(job, 'slots.yml', 'c0ffee')).toMatchObject({
+    headline: 'waiting for an answer after 0 changes',
+    next: 'answer in a terminal: `runbook resume --from-host h1 slots.yml`',
+  })
+  const change = {
+    kind: 'ended',
+    id: 'c1',
+    request: { file: 'slots.yml', by: 'ann' },
+    code,
+    isDropped: false,
+  }
+  const getEvent = (output: string) => buildChangeNotice({ ...change, said: output } as never).event
+  expect([getEvent(said), getEvent('a secret is missing')]).toEqual(['waits', 'failed'])
+})
+
+it('offers yes, skip and stop in the Bash export', async () => {
+  const { script } = await open(CONFIRM.replace(/file: .*/, () => 'command: echo wrote-${{ item }}'))
+  const { stdout: exported } = await script('plan slots.yml --offline --format bash')
+  // The operator's answers come from a pipe, and a function stands for the hosts.
+  const local = exported.replaceAll('</dev/tty', '').replace(/^host h1 /m, 'on() { echo "${words[*]}"; }\n$&')
+  const run = (input: string) => spawnSync('bash', ['-c', local], { input, encoding: 'utf8' })
+  const { status, stdout, stderr } = run('skip\nwhat\nyes\nstop\n')
+  expect([status, stdout.match(/wrote-./g), stderr]).toEqual([1, ['wrote-b'], 'STOP: not agreed to\n'])
+  expect(run('').stdout).not.toContain('wrote-')
+})
+
+it('points from the logs of a run to its report', async () => {
+  const { script } = await open(CONFIRM)
+  const { text } = await script('logs 20260101-000200-slots-1c07e slots.yml')
+  expect(text).toContain('is the id of a run')
+})
+
+it('lists the waiting run of an earlier version as waiting', async () => {
+  const { site, script } = await open(CONFIRM)
+  await script('apply slots.yml --yes')
+  const { events } = loadRun(join(site.folder, '.runbook/runs'), undefined).past
+  expect(labelEnding(events.map(event => ({ ...event, shownAs: undefined }) as never))).toBe('waiting')
+})
+
+it('counts a skipped step once, and takes a stop for no mistake in the playbook', async () => {
+  const { site } = await open(CONFIRM)
+  const { text } = await site.type('runbook apply slots.yml --yes', 'stop')
+  expect(text).not.toMatch(/--edited|interrupted on/)
+  await site.type('runbook abandon --yes')
+  const skipping = await site.type('runbook apply slots.yml --yes', 'skip')
+  expect(skipping.text).toMatch(/slots: done, 0 changes, 3 skipped, [\d.]+s next/)
 })
