@@ -283,7 +283,7 @@ notify: { webhook: env:GITHUB_API_URL }
 steps: [{ name: Settings, file: { path: /etc/app.conf, content: new, owner: app } }]\n`,
   )
   await expectExit('sandbox up runbook.yml --bare', 0, '', folder)
-  onTestFinished(async () => void (await runbook('sandbox down', inside)))
+  onTestFinished(() => expectExit('sandbox down', 0, '', inside))
   const connectionsBefore = realConnections
   const { code, text } = await runbook('apply --yes', inside)
   expect([code, realConnections], text).toEqual([0, connectionsBefore])
