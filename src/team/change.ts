@@ -128,3 +128,8 @@ export function createChangeWorkflow(
     return end({ code: exits.stale, said: `the cluster changed again after each of ${MAX_REPLANS} plans\n` })
   }
 }
+
+/** True if a change's run has stopped at a question. A missing secret or approval has the same exit code. */
+export function hasOpenQuestion({ code, said }: StageResult): boolean {
+  return code === exits.unanswered && /^waiting: /m.test(said)
+}

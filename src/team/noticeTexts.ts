@@ -4,11 +4,10 @@ import type { Margin } from '../plan/quorum.ts'
 import { readSavedPlan } from '../plan/saved.ts'
 import { renderPlanText } from '../views/text.ts'
 import { getPlanReport } from '../workflow/plans/planFile.ts'
-import type { ChangeEvent, ChangeRequest } from './change.ts'
+import { hasOpenQuestion, type ChangeEvent, type ChangeRequest } from './change.ts'
 import { nameTarget, type Schedule } from './settings.ts'
 import type { ClusterHealth } from './health.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
-import { hasOpenQuestion } from './statusTexts.ts'
 
 /** Plans in notifications are truncated, because chat services cut off or reject long messages. */
 const MAX_PLAN_LINES = 60

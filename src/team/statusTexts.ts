@@ -1,4 +1,5 @@
 import { exits } from '../adapters/terminal/exit.ts'
+import { hasOpenQuestion } from './change.ts'
 import type { TeamChange } from './requests.ts'
 
 export function describeChangeStage({
@@ -25,20 +26,9 @@ export function describeChangeStage({
     case 'over':
       if (code === exits.ok) return digest === undefined ? 'nothing to do' : 'done'
       if (code === exits.unanswered && said?.startsWith('withdrawn by ')) return said.split(';')[0] ?? ''
-      if (hasOpenQuestion({ code, said })) return 'waits for an answer'
+      if (code !== undefined && hasOpenQuestion({ code, said: said ?? '' })) return 'waits for an answer'
       return `ended with exit code ${code ?? exits.bug}`
   }
-}
-
-/** True if a change's run has stopped at a question. A missing secret or approval has the same exit code. */
-export function hasOpenQuestion({
-  code,
-  said = '',
-}: {
-  code: number | undefined
-  said: string | undefined
-}): boolean {
-  return code === exits.unanswered && /^waiting: /m.test(said)
 }
 
 /** Lists who submitted a signature for the change's current plan, without verifying the signatures. */
