@@ -96,11 +96,8 @@ rb_job() {
 rb_sequence() {
   rb_name=$1 rb_dir=$rb_jobs/$1 rb_steps=$2
   shift 2
-  for rb_one do
-    shift
-    set -- "$@" "$rb_jobs/$rb_one"
-  done
-  if read -r rb_boot </proc/sys/kernel/random/boot_id && rb_private "$rb_jobs" "$rb_dir" "$@" && rb_new "$rb_dir/log" "$rb_boot\n"; then
+  if read -r rb_boot </proc/sys/kernel/random/boot_id && { [ -d "$rb_jobs" ] || rb_private "$rb_jobs"; } &&
+    (cd "$rb_jobs" && rb_private -- "$rb_name" "$@") && rb_new "$rb_dir/log" "$rb_boot\n"; then
     rb_start
     rb_note stop
   fi 2>/dev/null
