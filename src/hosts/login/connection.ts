@@ -130,6 +130,9 @@ async function logIn(
     client.on('handshake', () => {
       if (phase === 'banner') enterPhase('auth')
     })
+    // sshd holds back the first channel until its list of host keys is acknowledged, which Linux delays by 40 ms unless it has
+    // something to send. A host with one key gets no request to prove the others, so it gets one that has no effect.
+    client.on('hostkeys', () => socket.writable && client.unforwardIn('localhost', 0))
     client.on('banner', text => (notice += text))
     client.on('error', error => {
       if (error.level === 'agent' || phase === 'ready') return
