@@ -40,14 +40,10 @@ export function createOutputBuffer(limit = MAX_OUTPUT_BYTES): OutputBuffer {
       const last = Buffer.concat(tail)
       const droppedBytes = size - first.length - last.length
       const excessBytes = Math.max(0, last.length - half)
-      if (droppedBytes + excessBytes === 0) return decodeUtf8(Buffer.concat([first, last]))
-      return `${decodeUtf8(first)}\n[runbook: ${droppedBytes + excessBytes} bytes left out]\n${decodeUtf8(last.subarray(excessBytes))}`
+      if (droppedBytes + excessBytes === 0) return Buffer.concat([first, last]).toString()
+      return `${first.toString()}\n[runbook: ${droppedBytes + excessBytes} bytes left out]\n${last.subarray(excessBytes).toString()}`
     },
   }
-}
-
-function decodeUtf8(bytes: Uint8Array): string {
-  return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 }
 
 /**
@@ -68,7 +64,7 @@ export function createLineSplitter(
   const emitLine = (): void => {
     const line = Buffer.concat(parts)
     if (size > limit) onLine(`[runbook: a line of ${size} bytes left out]`)
-    else onLine(decodeUtf8(line.at(-1) === 13 ? line.subarray(0, -1) : line))
+    else onLine((line.at(-1) === 13 ? line.subarray(0, -1) : line).toString())
     parts = []
     size = 0
   }

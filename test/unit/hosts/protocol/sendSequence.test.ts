@@ -16,6 +16,7 @@ import { jobFolderName } from '../../../../src/hosts/protocol/calls.ts'
 import type { HostLink } from '../../../../src/hosts/protocol/link.ts'
 import type { ShellPool } from '../../../../src/hosts/protocol/pool.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
+import { sendSequence } from '../../../../src/hosts/protocol/sendSequence.ts'
 import { type Shell, ShellLost } from '../../../../src/hosts/protocol/shell.ts'
 import type { ExecOptions, Session } from '../../../../src/hosts/session.ts'
 import type { Exit } from '../../../../src/plan/exit.ts'
@@ -572,4 +573,20 @@ test.each([
   })
   expect(halt).toEqual({ index: 0, at: 'lost', log: { finished: [], begunEffects: 0, extent } })
   expect(sent()).toBe(1)
+})
+
+test('reports are passed on while the sequence runs, and the last ones although the connection is lost', async () => {
+  const { hearing, told } = listener()
+  const shell: Pick<Shell, 'tell'> = {
+    async tell(_, receiver) {
+      receiver.tell(['already'])
+      await expect.poll(() => told).toHaveLength(1)
+      receiver.tell(['already'])
+      throw new ShellLost(true, '')
+    },
+  }
+  const link: Pick<HostLink, 'use'> = { use: task => task(shell as Shell, {} as ShellPool, () => undefined) }
+  const sequence = { name: newJob(), steps: [stepOf('/a'), stepOf('/b')], listener: hearing }
+  await expect(sendSequence(link as HostLink, sequence, 'h1')).rejects.toThrow(ShellLost)
+  expect(told).toHaveLength(2)
 })
