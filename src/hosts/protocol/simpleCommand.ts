@@ -11,6 +11,7 @@ const SIMPLE_COMMAND = /^(\w+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
 /** True if the command is a single process. It then needs neither a session nor a shell, which cost twice as much as it does. */
 export function isChildlessProgram({ argv }: CommandLine): boolean {
   const [program = '', flag, script = ''] = argv
+  if (program === 'install') return flag === '-d'
   const isScript = program === 'sh' && flag === '-c'
   return CHILDLESS_PROGRAMS.has(isScript ? (SIMPLE_COMMAND.exec(script)?.[1] ?? '') : program)
 }

@@ -26,6 +26,11 @@ test.each([
   expect(isChildless(text)).toBe(false)
 })
 
+test('install is a single process when it makes a folder, but may start strip otherwise', () => {
+  expect(isChildlessProgram({ argv: ['install', '-d', '-m', '0750', '/a'], env: {} })).toBe(true)
+  expect(isChildlessProgram({ argv: ['install', '-s', '/a', '/b'], env: {} })).toBe(false)
+})
+
 test('the arguments of a program do not matter', () => {
   expect(isChildlessProgram({ argv: ['cat', '$x; y'], env: {} })).toBe(true)
   expect(isChildlessProgram({ argv: ['sh', 'cat'], env: {} })).toBe(false)
