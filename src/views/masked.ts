@@ -97,6 +97,7 @@ function isFalseSecretMatch(lineStart: string, prefix: string, matchedValue: str
  * @param hidesOldLines if true, removed lines are hidden completely
  */
 export function maskOldText(before: string, after: string, hidesOldLines = false): string {
+  if (before === '') return ''
   const marked = (text: string): readonly string[] => replaceSecrets(text, toHashMarker).split('\n')
   const [old, next] = [marked(before), marked(after)]
   const changes = diffArrays([...old], [...next])

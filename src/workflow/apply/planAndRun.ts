@@ -150,7 +150,9 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
   } else {
     const shown = new Set(args.shownBefore?.findings.map(({ finding }) => finding.message))
     const findings = report.findings.filter(({ finding }) => !shown.has(finding.message))
-    show(renderPlanBeforeRun({ ...report, findings }, { ...args, brief: request.brief === true }, io))
+    // The run's log renders this report too, and shares its outline if it is the same object.
+    const unshown = shown.size === 0 ? report : { ...report, findings }
+    show(renderPlanBeforeRun(unshown, { ...args, brief: request.brief === true }, io))
   }
   io.simulation?.onPlan(report)
   args.onPlan?.(report)
