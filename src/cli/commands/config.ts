@@ -5,7 +5,7 @@ import { listInventoriesFor } from '../../workflow/observe/inventories.ts'
 import { formatPlaybook } from '../../playbook/formatPlaybook.ts'
 import {
   listRunnablePlaybooksBasedOn,
-  readExtendsChainOfPlaybook,
+  listBasesOfPlaybook,
   expandAbstractBaseToRunnablePlaybooks,
 } from '../../workflow/observe/environments.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
@@ -30,7 +30,7 @@ export async function config(
 /** The given file comes first and keeps its spelling, by which a pull request's comment is found again. */
 function listPlaybooksExtendingSameBase(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
-  const outermostBase = readExtendsChainOfPlaybook(path).bases.at(-1) ?? path
+  const outermostBase = listBasesOfPlaybook(path).at(-1) ?? path
   const playbooks = listRunnablePlaybooksBasedOn(relative(cwd, outermostBase), cwd)
   const otherPlaybooks = playbooks.filter(other => resolve(cwd, other) !== path)
   const isRunnableItself = expandAbstractBaseToRunnablePlaybooks(file, cwd).includes(file)

@@ -11,7 +11,7 @@ import { pluralize } from '../../views/layout.ts'
 import { stopServer } from '../../workflow/sandbox/control.ts'
 import type { BreakablePart } from '../../workflow/sandbox/machines.ts'
 import { readState, writeState } from '../../workflow/sandbox/state.ts'
-import { readExtendsChainOfPlaybook } from '../../workflow/observe/environments.ts'
+import { listBasesOfPlaybook } from '../../workflow/observe/environments.ts'
 import { enterSandbox } from '../sandbox/io.ts'
 
 const FOLDER = 'sandbox'
@@ -50,9 +50,7 @@ export async function sandboxUp(
   }
   const sandbox = openSandbox(io)
   const path = join(sandbox.folder, sandbox.settings.playbook)
-  const copy = [path, ...readExtendsChainOfPlaybook(path).bases]
-    .map(file => relative(io.cwd, file))
-    .join(' or ')
+  const copy = [path, ...listBasesOfPlaybook(path)].map(file => relative(io.cwd, file)).join(' or ')
   io.err(`the sandbox reads only its own copy of the playbook: edit ${copy}, not the original\n`)
   return sandboxStatus({ isBare: args.bare && settings === undefined }, io)
 }

@@ -20,7 +20,7 @@ import { pluralize } from '../../views/layout.ts'
 import { describeDeclaredSupportEnds } from '../../workflow/status/support.ts'
 import {
   listYamlFiles,
-  readExtendsChainOfPlaybook,
+  listBasesOfPlaybook,
   expandAbstractBaseToRunnablePlaybooks,
 } from '../../workflow/observe/environments.ts'
 import { checkPlaybookWithOpenInputs } from '../../workflow/observe/load.ts'
@@ -112,7 +112,7 @@ function renderResult({ file, inventory, diagnostics, topology }: CheckedFile, i
   if (diagnostics.length > 0) {
     if (inventory !== undefined) return `${renderDiagnostics(diagnostics, io.coloured.out)} in ${name}`
     // A problem in a base may concern only one of its environments.
-    const hasBase = readExtendsChainOfPlaybook(resolve(io.cwd, file)).bases.length > 0
+    const hasBase = listBasesOfPlaybook(resolve(io.cwd, file)).length > 0
     return renderDiagnostics(diagnostics, io.coloured.out) + (hasBase ? ` in ${file} and its base` : '')
   }
   const hosts = topology ? `, ${pluralize(Object.keys(topology.hosts).length, 'host')}` : ''

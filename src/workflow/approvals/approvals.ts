@@ -10,7 +10,7 @@ import { reachesRisk } from '../../plan/risk.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Digest } from '../../plan/step.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import { readExtendsChainOfPlaybook } from '../observe/environments.ts'
+import { listBasesOfPlaybook } from '../observe/environments.ts'
 import { getPlanReport, readFileTextIfSavedPlan } from '../plans/planFile.ts'
 import {
   type ApprovalRules,
@@ -216,7 +216,7 @@ export function findRequiredApprovals(
  * the rules. Those rules never replace the environment's own, since a pull request could then choose its rules through `extends`.
  */
 function hasRulesBeside(playbook: string): boolean {
-  return [playbook, ...readExtendsChainOfPlaybook(playbook).bases].some(file =>
+  return [playbook, ...listBasesOfPlaybook(playbook)].some(file =>
     existsSync(join(dirname(file), RULES_FILE)),
   )
 }

@@ -14,7 +14,7 @@ interface ExtendsChain {
   readonly lacksNameOrHosts: boolean
 }
 
-export function readExtendsChainOfPlaybook(path: string): ExtendsChain {
+function readExtendsChainOfPlaybook(path: string): ExtendsChain {
   const text = readText(path)
   if (typeof text !== 'string') return { path, bases: [], lacksNameOrHosts: false }
   const parseWithBases = (source: string) =>
@@ -29,9 +29,15 @@ export function readExtendsChainOfPlaybook(path: string): ExtendsChain {
   return { path, bases: bases.map(({ file }) => resolve(file)), lacksNameOrHosts }
 }
 
-function mentionsExtends(path: string): boolean {
+/** Lists the absolute paths of the files that a playbook extends, the nearest first. */
+export function listBasesOfPlaybook(path: string): readonly string[] {
+  return mayExtend(path) ? readExtendsChainOfPlaybook(path).bases : []
+}
+
+/** Saves parsing a file. A quoted key may also spell `extends` with escapes. */
+function mayExtend(path: string): boolean {
   const text = readText(path)
-  return typeof text === 'string' && text.includes('extends')
+  return typeof text === 'string' && /extends|\\[xuU\r\n]/.test(text)
 }
 
 /** Lists a file and the playbooks that extend it, without those that are only bases. Names are relative to `cwd`. */
@@ -39,7 +45,7 @@ export function listRunnablePlaybooksBasedOn(file: string, cwd: string): readonl
   const path = resolve(cwd, file)
   const candidates = [cwd, dirname(path)].flatMap(folder => listYamlFiles(folder, cwd, SEARCH_DEPTH))
   const extendingPlaybooks = [...new Set(candidates)]
-    .filter(mentionsExtends)
+    .filter(mayExtend)
     .map(readExtendsChainOfPlaybook)
     .filter(({ bases }) => bases.includes(path))
   const isAbstractBase = (playbook: ExtendsChain): boolean =>

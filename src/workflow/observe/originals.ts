@@ -5,7 +5,7 @@ import { loadPlaybook } from '../../playbook/read.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { withOwnClients } from '../../procedures/copy/clients.ts'
 import { warnOfReplacedClients } from '../../procedures/copy/remainingWays.ts'
-import { listRunnablePlaybooksBasedOn, readExtendsChainOfPlaybook } from './environments.ts'
+import { listRunnablePlaybooksBasedOn, listBasesOfPlaybook } from './environments.ts'
 import { listNeighbours } from './inventories.ts'
 
 /**
@@ -23,7 +23,7 @@ export function redirectClientsOfEnvironment(path: string, topology: Topology, s
 
 /** Lists the other clusters whose playbooks this one extends. For a declared copy, the other environments of its base count too. */
 function listOriginals(path: string, topology: Topology, set: readonly string[]): readonly Topology[] {
-  const { bases } = readExtendsChainOfPlaybook(path)
+  const bases = listBasesOfPlaybook(path)
   const siblings = topology.copy ? listSiblings(path, bases) : []
   const { copy, inventory } = topology
   const neighbours = copy && inventory !== undefined ? listNeighbours(inventory, path) : []
@@ -48,5 +48,5 @@ function listSiblings(path: string, bases: readonly string[]): readonly string[]
   return listRunnablePlaybooksBasedOn(relative(folder, bases.at(-1) ?? path), folder)
     .map(file => resolve(folder, file))
     .filter(file => file !== path && !bases.includes(file))
-    .filter(file => !readExtendsChainOfPlaybook(file).bases.includes(path))
+    .filter(file => !listBasesOfPlaybook(file).includes(path))
 }

@@ -106,6 +106,11 @@ it('approval rules beside the base cannot be passed by in CI', () => {
   expect(() => findRequiredApprovals({ file: 'staging.json' }, 'envs/staging.yml', io)).toThrow(
     'there are rules',
   )
+  write('envs/escaped.yml', read('envs/staging.yml').replace(/^extends:/m, String.raw`"\x65xtends":`))
+  expect(read('envs/escaped.yml')).not.toContain('extends')
+  expect(() => findRequiredApprovals({ file: 'escaped.json' }, 'envs/escaped.yml', io)).toThrow(
+    'there are rules',
+  )
 })
 
 it("the editors' schema for parts takes an environment, and refuses a misspelt key", async () => {
