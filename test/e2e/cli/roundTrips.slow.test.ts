@@ -108,11 +108,6 @@ it('30 satisfied steps cost the way in and one question: 11 round trips at most'
   expect(second).toBeLessThanOrEqual(11)
 })
 
-it('ordered short commands go in one message: twenty more of them cost no round trip more', async () => {
-  const short = (path: string): object => ({ ...make(path), timeoutSeconds: 10 })
-  expect(await tripsPerStep(short, 1 / 20)).toBeLessThanOrEqual(1 / 20)
-})
-
-it('each further command that may take long costs three round trips: the job, its goal, the copies of the journal', async () => {
-  expect(await tripsPerStep(make, 3)).toBeLessThanOrEqual(3)
+it('ordered commands go in one message: twenty more of them cost no round trip more', async () => {
+  expect(await tripsPerStep(make, 1 / 20)).toBeLessThanOrEqual(1 / 20)
 })
