@@ -9,7 +9,10 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { HostsRead } from '../observe/readHosts.ts'
 
-/** Warns of anonymous volumes that the deployed services have filled with data. A plan cannot know them before a task has run. */
+/**
+ * After a stack is deployed, warns about anonymous volumes that its services have written data to. The plan cannot warn about
+ * them, because they don't exist until a task has run.
+ */
 export async function warnOfNewAnonymousVolumes(
   { topology, without }: ValidPlaybook,
   plan: Plan,

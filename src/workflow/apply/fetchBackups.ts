@@ -1,5 +1,5 @@
-// Copies into the store the backups that another controller has made, and that exist only in the restic repository.
-// All other code then reads only the store.
+// Another machine that runs runbook may have made backups that exist only in the restic repository. This module copies these
+// backups into the backup store, so that all other code can read from the store.
 import { listBackupSummaries } from '../../adapters/stores/backupSets.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
@@ -32,13 +32,16 @@ import { requireGuardsStillAgree } from './planGuards.ts'
 import type { PlannedRun, PlanRequest, RunArgs } from './planRequest.ts'
 
 interface FetchArgs extends RunArgs {
-  /** Also fetches the sets that are older than the store's newest. */
+  /** True to fetch every backup that the backup store lacks, including backups that are older than the store's newest backup. */
   readonly wantsAll?: boolean
 }
 
 const FOLDER_FOR_FETCHED_SETS = '.runbook/fetched'
 
-/** Copies the repository's sets that the store lacks. A dry run only names them. */
+/**
+ * Copies backups from the restic repository into the backup store, if the store lacks them. A dry run prints the name of the
+ * newest such backup and copies nothing.
+ */
 export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io): Promise<void> {
   const {
     playbook,
@@ -66,10 +69,10 @@ export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io
 }
 
 /**
- * Before a restore, lists `backup.to` and the restic repository, and fetches the backups that `backup.to` lacks.
- * If one of the two has a backup, a problem with the other is only a warning.
- * @returns the folder to use instead of `backup.to`, if that cannot be read
- * @throws CommandError if `backup.to` has no backup, and none can be fetched
+ * Prepares a restore by copying missing backups from the restic repository into the backup store (`backup.to`). As long as either
+ * place has a backup, a problem with the other place is just a warning.
+ * @returns a local folder with the fetched backups, to be used if the backup store cannot be read
+ * @throws CommandError if the backup store has no backup, and no backup can be fetched
  */
 export async function gatherBackups(
   { file, topology, without }: ValidPlaybook,
@@ -91,7 +94,7 @@ export async function gatherBackups(
     if (error instanceof StoreError || error instanceof Unreachable) return error
     throw error
   })
-  // A run that continues an earlier one keeps that run's backup.
+  // When this run continues an interrupted run, it restores the same backup as that run, so no newer backup is fetched.
   const mayFetch = !args.continues && !(hasSetOrError === true && isAccepted(topology, SETS_NOT_FETCHED))
   if (typeof hasSetOrError === 'boolean') {
     if (mayFetch)
@@ -128,7 +131,8 @@ async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchA
 }
 
 /**
- * Refuses an approved plan that would start without data, if a backup in the restic repository has that data or the repository is
+ * A plan that installs an empty cluster may be a first installation, or may hide a data loss. Once such a plan is approved, this
+ * function looks into the restic repository. It throws if a backup there has the missing data, or if the repository is
  * unreadable.
  */
 export async function requireNoBackupInRepository(planned: PlannedRun): Promise<void> {
@@ -212,7 +216,10 @@ async function explainObstacle({ playbook, store }: OpenBackups, listing: Reposi
   return explainUnfetchedSets(playbook.topology, listing, complete)
 }
 
-/** Copies the takeover records, and the backups that the store needs. Returns false if no backup was needed, or in a dry run. */
+/**
+ * Copies the needed backups from the restic repository into the backup store, along with the entries that say which cluster has
+ * replaced which after a restore. Returns false in a dry run, or if there was no backup to copy.
+ */
 async function copySets(
   backups: OpenBackups,
   restic: ResticSpec,

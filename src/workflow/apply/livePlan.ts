@@ -31,7 +31,10 @@ export async function planAgainstHosts(
   return { observation, ...(await buildLivePlan(playbook, { ...hosts, observation }, runsDir, io)) }
 }
 
-/** Returns an observation's plan as it is saved, with the present text of the files that it changes. */
+/**
+ * Converts a plan into the format in which plans are saved. Also reads the current text of each file that the plan would change
+ * on the hosts.
+ */
 export async function buildLivePlan(
   playbook: ValidPlaybook,
   { observation, runtime, sessions, hostKeys }: HostsRead,

@@ -30,7 +30,7 @@ import { checkRepeatedSteps } from '../runs/repeatedSteps.ts'
 
 const GONE_HOST_HELP = `; if a host is gone for good, ${RETIRE_NODE}`
 
-/** Refuses to begin with a wrong `--parallel`, or in a CI job that must not change hosts. */
+/** Throws if `--parallel` is invalid, or if this is a CI job that must not change hosts. */
 export function requireRunnable({ dryRun, parallel }: RunArgs, io: Io): void {
   if (!Number.isInteger(parallel) || parallel < 1)
     throw new CommandError('usage', '--parallel takes a whole number of 1 or more')
@@ -38,8 +38,10 @@ export function requireRunnable({ dryRun, parallel }: RunArgs, io: Io): void {
 }
 
 /**
- * Maximum number of plans that only start a stopped cluster. Several may be needed: only running managers can tell whether the
- * swarm needs a stopped manager that has left the playbook, and only a swarm with a leader can tell where its volumes are.
+ * If the cluster is stopped, runbook first runs a plan that just starts it. This is the maximum number of such plans in a row.
+ * Several may be needed, because starting reveals more:
+ * - Only running managers can tell whether the swarm needs a stopped manager that was removed from the playbook.
+ * - Only a swarm with a leader can tell which nodes have its volumes.
  */
 const MAX_START_PLANS = 3
 
@@ -65,7 +67,8 @@ export async function planAndRun(request: PlanRequest, args: RunArgs, io: Io, st
   let outcome: Outcome
   try {
     await requireHostsReady(planned, args, io)
-    // Errors that show only once the cluster has started may need another stage, so a repair diagnoses it again.
+    // Some errors become visible only after the stopped cluster has started, and may call for a different kind of repair. Return
+    // without running this plan, so that `runbook repair` diagnoses the cluster again.
     if (args.stage && starts > 0 && !isStart && listErrors(hosts.observation).length > 0)
       return { code: exits.ok, steps: 0 }
     if (isStart && !args.nesting?.isBrief)
@@ -130,8 +133,8 @@ async function buildPlanAndReport(
   const hosts = { ...read, observation }
   const { saved, showFiles } = await buildLivePlan(request.playbook, hosts, runsDir, io)
   const report = getPlanReport(io.isScreen ? { ...saved, present: showFiles('operator') } : saved)
-  // In an unattended run, a cluster that could not be read is only a warning, and the steps run: each checks its goal again
-  // before it acts.
+  // If the cluster's state could not be read, `report.unseen` makes runbook refuse the plan. An unattended run drops that field
+  // and gets just a warning, since each step checks again whether it is needed before it changes anything.
   const { unseen: _refusalOfUnreadableCluster, ...reportThatOnlyWarns } = report
   const mustRunUnattended = !dryRun && (yes === true || !io.interactive)
   return { request, args, hosts, saved, report: mustRunUnattended ? reportThatOnlyWarns : report, io }
@@ -168,7 +171,8 @@ function reportSkippedHosts({ request, hosts, args, io }: PlannedRun, exitCode: 
   io.err(
     `${skippedHosts.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
   )
-  // A restore has succeeded unless it skipped a step on a host that did answer. A repair handles such a step in its next stage.
+  // Skipping unreachable hosts does not fail a restore, unless that also dropped a step on a reachable host. Within
+  // `runbook repair` even that is no failure, because the repair's next plan handles the dropped step.
   const { left = [] } = hosts.observation.plan.without ?? {}
   const leftOnlyOnSkippedHosts = left.every(({ step }) => skippedHosts.includes(getHostOfId(step)))
   return request.command.by?.verb === 'restore' && (args.stage || leftOnlyOnSkippedHosts)

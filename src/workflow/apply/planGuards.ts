@@ -1,4 +1,4 @@
-/** The guards between showing a plan and asking for its approval. Each throws before anything is changed. */
+/** The safety checks that run after a plan is shown and before it is approved. Each check throws before anything is changed. */
 import {
   fetchAndMaskSecrets,
   listSecretReferences,
@@ -35,22 +35,27 @@ import { collectFindings } from '../../compile/compile.ts'
 import { factKey } from '../../plan/fact.ts'
 import { checkStoreOutlastsJob } from './storeInCheckout.ts'
 
-/** Throws if the plan is wrong in itself. A dry run ends with the same error. */
+/**
+ * Throws if the plan itself is faulty, for example if it has errors or differs from the saved plan. A dry run fails with the same
+ * error.
+ */
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
   const { request, saved, args, io } = planned
   await requirePlanWithoutErrors(planned)
   request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
   if (!args.dryRun) requireEncryptedVariables(planned)
   requireNoUnmaskedSecrets(listPendingSteps(planned.report), request.playbook.topology)
-  // A repair is exempt, since its backup is needed only until the repair ends.
+  // Refuse to write a backup into a CI job's checkout, which is deleted when the job ends. `runbook repair` is exempt, since it
+  // needs its backup only until the repair ends.
   if (!args.stage && makesBackup(planned))
     requireNoErrorFindings({ findings: checkStoreOutlastsJob(request.playbook, io) })
   await requireReadableBackups(planned)
 }
 
 /**
- * Decrypts the variables that the pending steps use. Steps that depend on host facts name their secrets only now, and decrypting
- * all variables earlier would need the keys of unused files.
+ * Decrypts the SOPS-encrypted variables that the pending steps use, and throws if that fails. This has to wait for the finished
+ * plan, because some steps are known only after the hosts have been queried. Decrypting all variables up front would require the
+ * keys of files that no step uses.
  */
 function requireEncryptedVariables({ hosts, report }: PlannedRun): void {
   for (const reference of listSecretReferences(listPendingSteps(report)))
@@ -71,7 +76,8 @@ export function requireNoUnmaskedSecrets(steps: readonly Step[], topology: Topol
 }
 
 /**
- * Runs the guards again once the hosts are locked. The same steps may have become dangerous, or a host may only now report that.
+ * Repeats the plan's safety checks after the hosts have been locked and queried again. The same steps may have become dangerous
+ * since the plan was made, or a host may report a danger that it did not report before.
  */
 export async function requireGuardsStillAgree(
   { request, hosts, io }: PlannedRun,
@@ -79,7 +85,8 @@ export async function requireGuardsStillAgree(
 ): Promise<void> {
   const { playbook, command } = request
   const { plan, refs, unreachable, findingFacts = [], knownLoss, record } = hosts.observation
-  // Reuse the answers that only the guards need, so that a healthy cluster costs no further round trip.
+  // Some queries were sent just for the safety checks, and have not been repeated since. Reuse their earlier answers, so that a
+  // healthy cluster costs no extra round trip.
   const rereadKeys = new Set(refs.map(factKey))
   const kept = [...findingFacts, ...(knownLoss?.facts ?? [])].filter(([key]) => !rereadKeys.has(key))
   const facts = new Map([...kept, ...read.facts])
@@ -95,7 +102,7 @@ export async function requireGuardsStillAgree(
   requireNoErrorFindings(await guardPlan(current, { ...playbook, without }, command.purpose, hosts, io))
 }
 
-/** Throws if a valid plan cannot run here and now. */
+/** Throws if a valid plan cannot run right now, for example because another run has locked the hosts. */
 export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
   const { playbook } = planned.request
   const { report, io } = planned
@@ -107,13 +114,16 @@ export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
   requireUnlockKeyIfNeeded(planned)
 }
 
-/** The guards that need only the plan, so that a review can run them too. */
+/** Runs the safety checks that need nothing but the plan, so that the review of a pull request can run them too. */
 export function requireRunnablePlan(report: PlanReport, file: string): void {
   requireNoPlaceholders(report)
   requireClusterSeen(report, file)
 }
 
-/** Throws if a step that is due needs the playbook's unlock key, and it cannot be read. Other secrets are read before the hosts. */
+/**
+ * Throws if a pending step needs the swarm's unlock key, and the key cannot be read. Unlike the other secrets, this key is not
+ * read before connecting to the hosts.
+ */
 function requireUnlockKeyIfNeeded({ request, hosts, report }: PlannedRun): void {
   const reference = getClusterSpec(request.playbook.topology)?.unlockKey?.secret
   const { secret: readSecretOrThrow } = hosts.runtime

@@ -27,11 +27,13 @@ export interface RunArgs extends DisplayFlags, BackupChoice, ConclusionArgs {
   readonly onFailure?: OnFailure
   /** Ids of the interrupted runs that this run replaces. This run takes over their host locks. */
   readonly continues?: readonly string[]
-  /** What a plan of `resume --edited` leaves out and keeps. */
+  /**
+   * For `runbook resume --edited`: the state carried over from the earlier runs, such as the steps that have already finished.
+   */
   readonly continuation?: Continuation | undefined
-  /** Git branch to read the approval rules from. */
+  /** The git branch whose approvals.yml says who must approve the plan. */
   readonly approvalsFrom?: string
-  /** The branches whose rules the replaced run began under. */
+  /** If this run replaces an interrupted run: the git branches whose approval rules applied to the interrupted run. */
   readonly approvalBranches?: readonly string[] | undefined
   /** The merged commit that `ci apply` applies. The run then stores what a later CI job needs to continue it. */
   readonly mergedCommit?: string
@@ -39,13 +41,20 @@ export interface RunArgs extends DisplayFlags, BackupChoice, ConclusionArgs {
   readonly onPlan?: (report: PlanReport) => void
   /** An earlier plan of the same command, whose findings are not printed again. */
   readonly shownBefore?: PlanReport | undefined
-  /** Set if the plan is a stage of `runbook repair`. It must then leave healthy members alone, and only its summary is shown. */
+  /**
+   * `runbook repair` runs a series of plans, called stages. This is set if the plan is such a stage. The plan must then not
+   * change healthy cluster members, and is printed as a short summary.
+   */
   readonly stage?: {
     /**
-     * The codes of the warnings that apply with or without this stage. A dry run shows only their number, and a run omits them.
+     * Codes of the warnings that the cluster already had before this stage of the repair. A dry run prints just the number of
+     * these warnings, and a real run omits them.
      */
     readonly knownCodes: readonly string[]
-    /** True if the user has not agreed to this stage's loss, and cannot be prompted. */
+    /**
+     * True if this stage would give up a host or go back to older data, but the user has not agreed to that and cannot be
+     * prompted.
+     */
     readonly isUnagreed?: boolean
     readonly requireConsent: (report: PlanReport) => Promise<void>
   }
@@ -55,7 +64,10 @@ export interface PlanRequest {
   readonly playbook: ValidPlaybook
   readonly command: Command
   readonly pins?: PinnedHostKeys
-  /** The machines that the run gives up. `status` then watches for their return, and `repair` stops them. */
+  /**
+   * The machines that this run declares lost. If such a machine comes back, `runbook status` reports it and `runbook repair`
+   * stops it.
+   */
   readonly formerMachines?: Recording['formerMachines']
   /** Returns text to print before the plan. */
   readonly introduce?: (report: PlanReport, observation: Observation) => string
@@ -67,11 +79,11 @@ export interface PlanRequest {
   readonly compareWithSavedPlan?: (current: SavedPlan, show: (text: string) => void) => void
   /** Asks for the plan's approval, and throws if it is not given. */
   readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
-  /** A final guard, which may change hosts in order to decide. Throws to refuse the plan. */
+  /** A last safety check that runs after the approval. It may change hosts in order to decide, and throws to refuse the plan. */
   readonly afterApproval?: (planned: PlannedRun) => Promise<void>
 }
 
-/** A request with its plan, which each phase after the planning gets. */
+/** Everything that is needed to show, check and run a plan once it has been built. */
 export interface PlannedRun {
   readonly request: PlanRequest
   readonly args: RunArgs

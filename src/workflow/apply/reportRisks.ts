@@ -10,9 +10,9 @@ import { tryLoadPlaybookOfRun } from '../runs/outdated.ts'
 import type { StartedRun } from '../runs/runFolder.ts'
 
 /**
- * Ends a command that has done its work despite risks: names them, and returns the exit code.
- * Team mode reads the lines that begin with `risk`.
- * @param work what is done, such as 'the restore'
+ * Some commands carry on despite a risky problem instead of refusing to run. Once such a command has succeeded, this function
+ * prints the remaining risks and returns the "at risk" exit code. Team mode parses the output lines that begin with `risk`.
+ * @param work the name of the completed work, such as 'the restore'
  */
 export function reportRisks(code: number, work: string, findings: readonly StoredFinding[], io: Io): number {
   const risks = listRisks(findings)
@@ -27,7 +27,10 @@ export function reportRisks(code: number, work: string, findings: readonly Store
   return exits.atRisk
 }
 
-/** Runs a command that makes plans, and then reports their risks. In a stage of a repair, the repair reports them instead. */
+/**
+ * Runs a command, collects the risks that its plans warn about, and prints these risks at the end. If the command runs as part of
+ * `runbook repair`, nothing is printed here, because the repair reports the risks itself.
+ */
 export async function reportingRisks<Args extends RunArgs>(
   work: string,
   args: Args,
@@ -45,7 +48,8 @@ export async function reportingRisks<Args extends RunArgs>(
 }
 
 /**
- * Like `reportingRisks`, for a command that makes no plan. Reports the risks recorded with the run, and those of its playbook.
+ * Like `reportingRisks`, for a command that works on an existing run and makes no new plan. The risks come from the run's saved
+ * data and from its playbook.
  */
 export async function reportRisksOfRun(code: number, work: string, run: StartedRun, io: Io): Promise<number> {
   if (code !== exits.ok) return code

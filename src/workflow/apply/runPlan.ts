@@ -80,8 +80,9 @@ function createRun({ request, hosts, report: { plan }, saved, args, io }: Planne
 }
 
 /**
- * Releases the hosts that the replaced run has locked and the new plan does not take over, such as one that has left the
- * playbook. This comes before the new run, because `status` would not see such a lock after that run was killed.
+ * When this run replaces an interrupted run, it takes over the locks on the hosts in its own plan. This function unlocks the
+ * interrupted run's other hosts, such as a host that was removed from the playbook. It does so before the new run starts: if the
+ * new run were killed, `runbook status` would not notice the leftover lock.
  */
 async function releaseHostsLeftBehind({ report: { plan }, args, io }: PlannedRun): Promise<void> {
   const replaced = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
@@ -115,7 +116,8 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
       remedy: createFailedRunAdviser(run, mayLeaveClusterDamaged ? createRemedyConsultant(io) : undefined),
     },
-    // If a rollback may follow, it prints the verdict instead.
+    // Lets the run's summary say whether the cluster is still healthy. If a rollback may follow, the rollback prints that
+    // instead.
     ...(!request.rollsBackIfInterrupted && { readVerdict: () => readVerdictAfterRun(run, io) }),
     recording: {
       ...planRecording(request.playbook, request.command.purpose, observation, at.id, io),
@@ -132,17 +134,19 @@ async function recordKnownImageLossOnHosts({ request, hosts, report, io }: Plann
   const { topology } = request.playbook
   const { knownLoss: registryImageLoss } = hosts.observation
   if (!registryImageLoss) return
-  // A run without changes holds no lock, so it leaves it to the next run to record the loss on the remaining hosts.
+  // A run that changes nothing does not lock the hosts. If any host already knows that images were lost, don't write without a
+  // lock; the next run will tell the remaining hosts.
   const changesNothing = countPendingSteps(report) === 0
   if (changesNothing && isImageLossRecordedOnSomeHost(topology, registryImageLoss)) return
   await recordImageLossUnlessOutdated(topology, registryImageLoss, hosts, io)
   if (changesNothing) return
   if (!registryImageLoss.loss) await spreadFormerStorageNote(topology, registryImageLoss.facts, hosts, io)
-  // Record this before the steps run, because a restore may be interrupted and then be finished by other stages.
+  // If the backup came from a different image storage, save the old storage's name on the hosts. Do so before the steps run,
+  // because an interrupted restore may be finished by other plans of `runbook repair`.
   await recordFormerStorage(topology, request.command.registryOfBackup, hosts, io)
 }
 
-/** Returns the final exit code. An interrupted run keeps its own. */
+/** Returns the command's final exit code. An interrupted run still exits as interrupted, even if it was rolled back. */
 async function rollBackRunIfRequested(code: number, planned: PlannedRun, runId: string): Promise<number> {
   const { request, args, io } = planned
   const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir), readVerdictAfterRun }

@@ -6,7 +6,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { ONLY_ON_CONTROLLER } from '../../findings/restore.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 
-/** The variables in which GitHub and Gitea, and GitLab, name a job's checkout. */
+/** Environment variables with the path of a CI job's checkout: the first on GitHub and Gitea, the second on GitLab. */
 const CHECKOUT_VARIABLES = ['GITHUB_WORKSPACE', 'CI_PROJECT_DIR']
 
 /**
