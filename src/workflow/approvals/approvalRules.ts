@@ -23,7 +23,10 @@ export interface ApprovalRules {
   readonly approvals: {
     readonly [when in RuleName]?: { readonly count: number; readonly of: readonly string[] }
   }
-  /** True if the person who requested a change may be its only approver. By default, only where a rule names nobody else. */
+  /**
+   * True if the person who requested a change may be its only approver. If unset, that is allowed only for a rule that lists no
+   * other approver.
+   */
   readonly selfApproval?: boolean
 }
 

@@ -106,7 +106,7 @@ export function countApprovals(
       .filter((person, i, all) => !all.slice(0, i).some(other => isSamePerson(rules, other, person)))
     const tally = `  ${name}: ${people.length} of ${rule.count} (${rule.of.join(', ')})`
     if (people.length < rule.count) return tally
-    // A rule that names only the requester could never be met otherwise.
+    // By default, the requester's own approval is enough if the rule lists nobody else. Such a rule could never be met otherwise.
     const allowsSelfApproval = rules.selfApproval ?? rule.of.every(isRequester)
     if (allowsSelfApproval || !people.every(isRequester)) return []
     return `${tally}, but ${people.join(', ')} asked for this change: somebody else must approve too, unless ${RULES_FILE} has selfApproval: true`
@@ -160,14 +160,15 @@ export interface ApprovalArgs {
 type BranchFlags = Pick<ApprovalArgs, 'approvalsFrom' | 'approvalBranches'>
 
 /**
- * Lists the branches whose rules a plan must meet. A branch given now is added to those of the earlier run, and replaces none.
+ * Lists the git branches whose approval rules a plan must meet. If the plan finishes an earlier run, the branches of that run
+ * still apply, and `--approvals-from` can only add a branch.
  */
 export function listApprovalBranches(args: BranchFlags, { env }: Pick<Io, 'env'>): readonly string[] {
   const named = args.approvalsFrom ?? env['RUNBOOK_APPROVALS_FROM']
   return [...new Set([...(args.approvalBranches ?? []), ...(named ? [named] : [])])]
 }
 
-/** The refusal of a plan that lacks approvals. */
+/** The error for a plan that lacks required approvals. */
 export class Unapproved extends CommandError {
   constructor(saved: SavedPlan, lines: readonly string[], help: string) {
     super('unanswered', describeUnapprovedPlan(saved, lines), help)
@@ -212,8 +213,9 @@ export function findRequiredApprovals(
 }
 
 /**
- * Also looks beside the playbooks that this one extends, so that moving a playbook into a folder of environments does not disable
- * the rules. Those rules never replace the environment's own, since a pull request could then choose its rules through `extends`.
+ * True if there is an approvals.yml next to the playbook, or next to a playbook that it extends. The extended playbooks count so
+ * that moving a playbook into a subfolder does not turn off approvals. Their approvals.yml is never used in place of the
+ * playbook's own, since a pull request could then pick its rules by changing `extends`.
  */
 function hasRulesBeside(playbook: string): boolean {
   return [playbook, ...listBasesOfPlaybook(playbook)].some(file =>
@@ -221,7 +223,10 @@ function hasRulesBeside(playbook: string): boolean {
   )
 }
 
-/** Like `findRequiredApprovals`, for a plan that may finish a run, and so may be under the rules of several branches. */
+/**
+ * Like `findRequiredApprovals`, but returns the rules of every branch that applies. A plan that finishes an earlier run must meet
+ * the rules of that run's branches too.
+ */
 export function listRequiredApprovals(
   args: ApprovalArgs,
   playbook: string,

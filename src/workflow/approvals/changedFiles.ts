@@ -28,7 +28,8 @@ export async function nameChangedPlaybookFiles(
     .map(name => resolve(folder, name))
     .flatMap(path => (existsSync(path) ? [path, realpathSync(path)] : path))
   const root = requireGitOutput(folder, ['rev-parse', '--show-toplevel']).trimEnd()
-  // A playbook's path may be a folder that is copied whole, and a changed path may be a submodule or a link to a folder.
+  // Either path may contain the other: the playbook may copy a whole folder, and git may report a change to a submodule or to a
+  // symlinked folder that contains a file of the playbook.
   const belongsToPlaybook = (changed: string): boolean =>
     paths.some(path => isWithin(changed, path) || isWithin(path, changed))
   const names = requireGitOutput(root, ['diff-tree', '-r', '-z', '--name-only', oldCommit, newCommit])

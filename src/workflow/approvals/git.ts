@@ -52,7 +52,7 @@ export function isAncestor(folder: string, ancestor: string, commit: string): bo
   return tryGitCommand(folder, argv) !== undefined
 }
 
-/** Returns the name that a local or remote branch has at the forge, such as 'main' for 'origin/main'. */
+/** Returns the name that a local or remote branch has on the Git host (GitHub, GitLab), such as 'main' for 'origin/main'. */
 export function findBranchName(folder: string, branch: string): string | undefined {
   const fullName = tryGitCommand(folder, ['rev-parse', '--symbolic-full-name', branch]) ?? ''
   return /^refs\/(?:heads|remotes\/[^/]+)\/(.+)$/m.exec(fullName)?.[1]
