@@ -42,10 +42,11 @@ import type { PlaybookSource } from '../observe/load.ts'
 import { addTakeovers, describeReplacedBackups, findNewTakeover } from './takeovers.ts'
 
 /**
- * Assesses the backups that a run has made, and prints the results.
- * @param createdName the backup of `backup create`. If it shows no loss, the backups beyond `backup.keep` are deleted.
- * @param excludedHosts the hosts that the run has left out
- * @returns the risks that the new backup shows
+ * Checks the backups that a run has made for signs of lost images or data, and prints the results.
+ * @param createdName the backup that `runbook backup create` has made. If it shows no loss, old backups are pruned according to
+ *   `backup.keep`.
+ * @param excludedHosts the hosts that the run has skipped
+ * @returns the risks that were found in the new backup
  */
 export async function concludeBackup(
   source: string | PlaybookSource,
@@ -96,14 +97,16 @@ export async function concludeBackup(
   io.err(wrap(adviseRestic(spec, created)))
   io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
   if (isMarked(created)) io.err(`next: ${formatCommand({ verb: 'status', file })}\n`)
-  // Otherwise a test restore follows, and prints this hint itself.
+  // With `backup.trial`, a test restore follows, which prints this hint itself.
   else if (!spec.isTried) io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
   return doubts
 }
 
 /**
- * Rechecks which cluster has replaced which, including the takeovers that came from the restic repository.
- * If this cluster was replaced and its playbook accepts that finding, it is recorded as the current cluster again.
+ * A restore can replace one cluster with another, and the restic repository may just have told us of such a replacement. So this
+ * works out again which backups were made by a cluster that had already been replaced.
+ * If that is true of the new backup, runbook warns. Accepting that warning in the playbook makes this cluster count as the
+ * current cluster again.
  */
 async function settleLineage(
   backups: OpenBackups,
@@ -124,15 +127,15 @@ async function settleLineage(
 
 const LARGE_BACKUP_BYTES = 10e9
 
-/** Returns a line that points to restic if the backup set is a large full copy, or else ''. */
+/** If a backup is large and does not use restic, returns a line that suggests restic. Otherwise returns ''. */
 export function adviseRestic({ restic }: BackupSpec, backupSet: BackupSummary | undefined): string {
   if (restic || !backupSet || backupSet.bytes < LARGE_BACKUP_BYTES) return ''
   return `note: each backup copies all data again, last ${formatBytes(backupSet.bytes)}. With \`backup.restic\`, it stores only what is new; see \`runbook explain backup.restic\`\n`
 }
 
 /**
- * Lists the data parts. A long list is shortened, but keeps the parts that are empty or have a warning.
- * `backup list --verbose` has all.
+ * Lists the volumes and services in a backup. A long list is shortened, but always includes the entries that are empty or have a
+ * warning. `runbook backup list --verbose` prints the full list.
  */
 function summarizeDataParts(parts: AssessedBackup['data']): string {
   const notable = parts.filter(({ count, warnings = [] }) => count === 0 || warnings.length > 0)
@@ -140,7 +143,10 @@ function summarizeDataParts(parts: AssessedBackup['data']): string {
   return `in the backup: ${joinFirstNames(ordered.map(describeDataPart), Math.max(MAX_NAMED_PARTS, notable.length))}\n`
 }
 
-/** Saves the assessments of new backups, and records the newest one's result on the hosts. Returns all backups, newest first. */
+/**
+ * Checks each new backup for signs of lost images or data, and saves the result in the backup store. The result for the newest
+ * backup is also written to the hosts. Returns all backups, newest first.
+ */
 async function assessNewBackups(
   { store, spec, playbook: { topology } }: OpenBackups,
   connection: Connection,
@@ -167,9 +173,10 @@ async function assessNewBackups(
     const reason = examples === undefined || marked === undefined ? marked : `${marked}: ${examples}`
     const isNewest = name === newestOfCluster?.name
     const imageLoss = isMarkedForData ? undefined : reason
-    // A recorded loss can be cleared only by a backup whose tags were checked.
+    // If the hosts remember an earlier loss of images, a new backup can show that the loss is over, but only if its image tags
+    // were checked.
     const endsLoss = knownLoss.loss !== undefined && tags !== undefined
-    // `status` may have no access to the store, so the mark is recorded on the hosts too.
+    // `runbook status` may have no access to the backup store, so also tell the hosts whether this backup lacks images.
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
       const loss =
         imageLoss === undefined ? undefined : { ...continueOrBeginLoss(imageLoss), markedSet: name }
@@ -191,7 +198,10 @@ async function assessNewBackups(
   return backupSets
 }
 
-/** Team mode parses the first line, to send a notice when a scheduled backup is marked. */
+/**
+ * Formats the warning that a backup shows a loss of data or images. Team mode parses the first line, in order to send a
+ * notification when this happens to a scheduled backup.
+ */
 export function formatLossWarning(
   backupName: string,
   reason: string,
@@ -211,7 +221,9 @@ export function formatLossWarning(
   )
 }
 
-/** Says how many tags the new backup set has. Returns true if the set may replace older ones. */
+/**
+ * Prints how many image tags the new backup has. Returns true if the new backup is good enough to let older backups be pruned.
+ */
 async function reportTagsAndJudgeIfMayPrune(
   { store, playbook }: OpenBackups,
   created: BackupSummary,

@@ -41,8 +41,8 @@ async function rememberIfWhole(
 }
 
 /**
- * Records a restore as proof that the backup works, if all its parts came back.
- * Errors are ignored, since the restore has succeeded even if the store is unreachable now.
+ * If a restore brought back every part of a backup, saves that result as proof that the backup works. Errors are ignored, since
+ * the restore has succeeded even if the backup store is unreachable now.
  */
 export async function rememberOwnRestore(
   playbook: ValidPlaybook,
@@ -58,7 +58,10 @@ export async function rememberOwnRestore(
   })
 }
 
-/** Records in all stores that the restored cluster has replaced the backed-up one, whose later backups will lack the new data. */
+/**
+ * After a restore onto a new cluster, the old cluster might come back and make more backups, which would lack the new cluster's
+ * data. So this saves, in the backup store and the restic repository, that the old cluster has been replaced.
+ */
 export async function rememberTakeover(
   playbook: ValidPlaybook,
   backupName: string,
@@ -74,7 +77,8 @@ export async function rememberTakeover(
       at,
     })
     if (!takeover) return undefined
-    // If the backed-up cluster still runs, it was not replaced: the playbook may describe a copy of it.
+    // If the cluster that made the backup is still running, it has not been replaced. The user may just have restored a copy of
+    // it.
     const { serving } = await observeMachinesOfBackup(playbook, set, io, memory)
     if (serving.some(({ roles }) => !isOfSwarm(set) || roles.includes('manager'))) return undefined
     await addTakeovers(backups.store, [], [takeover])
@@ -90,7 +94,7 @@ export async function rememberTakeover(
     )
 }
 
-/** Identifies the running cluster in the same way as its future backups will. */
+/** Returns the id that the cluster's future backups will carry: the swarm's cluster id, or else an id built from its machines. */
 async function nameCluster(playbook: ValidPlaybook, io: Io): Promise<string> {
   const managers = listClusterManagers(playbook.topology)
   if (managers.length === 0) return nameClusterByMachines(listMachines(playbook.topology))
@@ -103,7 +107,10 @@ async function nameCluster(playbook: ValidPlaybook, io: Io): Promise<string> {
   return managers.map(host => getSwarmField(facts, host, 'clusterId')).find(Boolean) ?? ''
 }
 
-/** Checks a restored copy against the original's backup. @throws CommandError 'failed' if the copy lacks data */
+/**
+ * Checks a restore of one cluster's backup into a second cluster (`copy`), by comparing that cluster with the backup.
+ * @throws CommandError 'failed' if the second cluster lacks data
+ */
 export async function concludeCopy(
   copy: ValidPlaybook,
   originalFile: string,

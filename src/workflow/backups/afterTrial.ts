@@ -53,8 +53,8 @@ export async function concludeTrial(
       [`backup ${backupName} would not restore`, ...failures].join('\n  '),
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
-  // An incomplete copy is not recorded as failed.
-  // Otherwise `restore` would prefer an older backup, which probably lacks the same data.
+  // If the test restore worked but some data was missing, the command fails, but the backup is not flagged as having failed its
+  // test. Otherwise `runbook restore` would prefer an older backup, which probably lacks the same data.
   const incomplete = [...results].filter(([, result]) => isCopyIncomplete(result))
   if (incomplete.length > 0)
     throw new CommandError(
@@ -65,7 +65,10 @@ export async function concludeTrial(
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
 }
 
-/** Describes the parts that have passed. If there are many, only those that are empty or have a warning are listed. */
+/**
+ * Describes the volumes and services that passed the test restore. If there are many, they are just counted, except for any that
+ * are empty or have a warning.
+ */
 export function describePassedRestoreTrials(results: ReadonlyMap<string, TrialResult>): string {
   const passed = [...results].filter(([, { failure }]) => failure === undefined)
   const notable = passed.filter(([, result]) => result.warning !== undefined || hasRestoredNothing(result))
@@ -85,8 +88,8 @@ function describePass(part: string, { seconds, count = '', warning }: TrialResul
 }
 
 /**
- * Returns the last error line of the test restore's step.
- * In the journal it has its secrets masked, and may come after the verdict.
+ * Returns the last error line that a test restore printed. The line is taken from the run's log, where secrets are already
+ * masked. It may appear there after the line with the test's result.
  */
 function findWhyTrialFailed(events: readonly Event[], verdictStep: string): string | undefined {
   const trialStep = verdictStep.replace('.discard@', '.trial@')
@@ -118,7 +121,7 @@ function readTrialResults(events: readonly Event[]): ReadonlyMap<string, TrialRe
   return results
 }
 
-/** Names the parts of a backup that a test restore does not cover, each with a way to test it. */
+/** Lists the parts of a backup that a test restore does not cover, along with advice on how to test them. */
 export function describePartsWithoutRestoreTrial(
   topology: Topology,
   { parts, data = [] }: BackupSet,

@@ -25,7 +25,10 @@ import { readLimitedText } from '../../run/bytes.ts'
 import { ignoreStoreError, MAX_LIST_BYTES, type Store, StoreError, streamText } from '../../run/store.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
-/** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */
+/**
+ * Reads the list of image tags that was saved with a backup. Returns undefined if the backup has no such list.
+ * @throws StoreError
+ */
 export async function readInventory(
   store: Store,
   { name, set: backupSet }: Pick<BackupSummary, 'name' | 'set'>,
@@ -46,18 +49,19 @@ export async function readPullableTags(
   return inventory?.tags && listPullableTags(inventory)
 }
 
-/** A backup set that was assessed just now, with the names of some of its lost tags. */
+/** A backup together with the result of checking it for lost images or data. `examples` names some of the lost image tags. */
 export interface AssessedBackup extends BackupSummary {
   readonly isNewlyAssessed?: true
   readonly examples?: string
-  /** True if the mark is for an application's data, and the images show no loss. */
+  /** True if the backup is flagged as showing a loss of application data, but shows no loss of images. */
   readonly isMarkedForData?: true
 }
 
 /**
- * Lists the backups of a store, newest first. Assesses the cluster's complete backups that have no assessment yet, such as those
- * of a drill or of a controller that died. Writes nothing.
- * @param isLossOpen true if the hosts have recorded an image loss. The newest backup is then marked, unless it has all images.
+ * Lists the backups in the store, newest first. Writes nothing. Some complete backups were never checked for lost images or data,
+ * because a drill made them or because runbook was killed. If they belong to this cluster, they are checked now.
+ * @param isLossOpen true if the hosts remember an unresolved loss of images. The newest backup is then flagged as showing a loss,
+ *   unless it has all images.
  */
 export async function listAssessedBackups(
   store: Store,
@@ -73,7 +77,8 @@ export async function listAssessedBackups(
       isBackupOf(topology, backupSet, 'name') && missing.length === 0 && assessment === undefined
     const followsLoss = isLossOpen && summary === newest
     const older = backupSets.filter(one => summary.replacedAt !== undefined || one.replacedAt === undefined)
-    // A backup set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
+    // If the backup's list of image tags is unreadable, skip the check for lost images. `runbook backup verify` and
+    // `runbook restore` will report the unreadable file.
     const assessed = needsAssessment
       ? await assessBackup(store, summary, older, topology, followsLoss).catch(ignoreStoreError)
       : undefined
@@ -149,7 +154,7 @@ async function assessBackup(
   }
 }
 
-/** True for a complete backup set whose tags are known, and that shows no loss. */
+/** True if the backup is complete, has a list of its image tags, and is not flagged as showing a loss. */
 export function hasSoundInventory({ missing, assessment }: BackupSummary): boolean {
   return missing.length === 0 && assessment?.tags !== undefined && assessment.marked === undefined
 }

@@ -86,7 +86,10 @@ export async function openBackups(
   })
 }
 
-/** Opens the store for as long as `read` needs it, without printing the playbook's diagnostics or any warning. */
+/**
+ * Opens the backup store, calls `read`, and closes the store again. Warnings from loading the playbook or opening the store are
+ * not printed.
+ */
 export async function readBackupsQuietly<Result>(
   source: string | PlaybookSource,
   io: Io,
@@ -141,7 +144,7 @@ export interface FileProblem {
   readonly mayBeWhole?: boolean | undefined
 }
 
-/** Size from which reading a file takes long enough to be announced. */
+/** Before reading a file of at least this size, tell the user, since it will take a while. */
 const LONG_READ_BYTES = 100 * 1024 ** 2
 
 /**
@@ -180,7 +183,7 @@ export async function findBackupProblems(
     if (result.wrong.length === 0 && listed !== result.sha256)
       problems.push({ file, text: `${path} is not the file that SHA256SUMS names` })
     problems.push(...result.wrong.map(text => ({ file, text, mayBeWhole: result.mayBeWhole })))
-    // restic snapshots are not read here, so keep the damage that `backup verify` found in them.
+    // restic snapshots are not read here, so keep any damage that `runbook backup verify` has found in them earlier.
     const snapshotDamage = isPointerFile(file) ? getOwn(summary.damage, file) : undefined
     if (snapshotDamage !== undefined) problems.push({ file, text: snapshotDamage })
     for (const warning of result.warnings) log(warning)
@@ -197,13 +200,17 @@ async function isFileReadableAndNotEmpty(store: Store, path: string): Promise<bo
   return hasFirstByte ?? false
 }
 
-/** Size up to which a second download of a file costs less than a restore that fails halfway. */
+/**
+ * Files up to this size are verified before a restore even in a remote store. Downloading such a file twice costs less than a
+ * restore that fails halfway.
+ */
 const SMALL_FILE_BYTES = 1024 ** 3
 
 /**
- * Lists the large files of a remote store that a restore does not verify in advance.
- * Images and data are verified while they are downloaded, and can come from another backup if that fails.
- * The swarm, UCP and DTR archives are all verified before any of them is restored.
+ * A restore normally verifies a backup's files first, which means downloading them twice from a remote store. This lists the
+ * large files for which that first pass is skipped.
+ * Archives of images and application data can be skipped: they are verified during the restore's own download, and can be taken
+ * from another backup if that fails. The swarm, UCP and DTR archives must all be verified before any of them is restored.
  */
 export function listLargeFilesToSkipInPrecheck(
   store: BackupSpec['store'],
@@ -223,7 +230,7 @@ export function listLargeFilesToSkipInPrecheck(
     .map(({ file }) => file)
 }
 
-/** Remembers the result of a check in the store, so that a damaged backup set is not advised or relied on again. */
+/** Writes a backup's verification result to the backup store, so that a damaged backup is not suggested or relied on again. */
 export async function rememberCheck(
   { store, spec, playbook }: OpenBackups,
   summary: BackupSummary,
@@ -240,8 +247,8 @@ export async function rememberCheck(
   try {
     const mayStillBeCompleted = (await store.text(`${name}/SHA256SUMS`)) === undefined
     if (!mayStillBeCompleted) {
-      // If the damage file was unreadable, the summary lists no damage, and the check may have skipped damaged files.
-      // So keep the entries that the summary lacks.
+      // `summary.damage` is empty if the file that lists the backup's damaged files was unreadable earlier. The verification may
+      // then have skipped a file that is known to be damaged. So read the list again, and keep the entries that `summary` lacks.
       const noted = Object.entries(await readDamage(store, name))
       const unseen = noted.filter(([file]) => !Object.hasOwn(summary.damage, file))
       await writeDamage(store, name, { ...Object.fromEntries(unseen), ...damage })
@@ -256,7 +263,6 @@ export async function rememberCheck(
   if ('s3' in spec.store) await recordBackupDamageOnHosts(playbook, name, Object.values(damage)[0], io)
 }
 
-/** Every confirmation prompt of a restore uses this wording. */
 export function describeBackupAge(keptAt: string | undefined, { clock }: Io): string {
   return keptAt === undefined ? 'made at an unknown time' : `made ${formatAge(keptAt, clock.now())} ago`
 }
@@ -264,11 +270,15 @@ export function describeBackupAge(keptAt: string | undefined, { clock }: Io): st
 export interface ChoiceOptions {
   readonly wanted?: WantedData | undefined
   readonly retriesDamaged?: true
-  /** Asks the hosts what is lost. It is called only if the choice may depend on that. */
+  /** Queries the hosts to find out which data is lost. Called only if the answer could affect which backup is chosen. */
   readonly readFacts?: () => Promise<Facts>
 }
 
-/** @throws CommandError if the backup set's name is not safe in paths on hosts, and in a snapshot's command */
+/**
+ * Collects what a restore plan needs to know about a backup.
+ * @throws CommandError if the backup's name is unsafe to use in a file path on a host, or in the command that restores a storage
+ *   snapshot
+ */
 export function describeRestoreSource(
   spec: BackupSpec,
   summary: BackupSummary,
@@ -299,8 +309,10 @@ export function describeRestoreSource(
 }
 
 /**
- * Returns the backup with the given name. The default is this cluster's best complete backup, or else the newest backup.
- * With `retriesDamaged`, a backup that failed a check or a test restore is not skipped, so that repeating the test fails again.
+ * Returns the backup with the given name. Without a name, returns this cluster's best complete backup, falling back to the newest
+ * backup.
+ * Backups that failed a verification or a test restore are normally passed over. With `retriesDamaged` they are not, so that
+ * repeating a failed test does not succeed by picking another backup.
  */
 export async function findNamedOrBestBackup(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,

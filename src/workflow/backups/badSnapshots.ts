@@ -4,7 +4,7 @@ import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { findResticUse, showsDamage } from '../../products/restic/commands.ts'
 
 export interface BadSnapshot {
-  /** The path of its pointer in the store. */
+  /** Path of the small file in the backup store that refers to this restic snapshot. */
   readonly pointer: string
   readonly is: 'missing' | 'unreadable'
 }

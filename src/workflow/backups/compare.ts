@@ -41,35 +41,45 @@ const LIST_ATTEMPTS = 4
 const LIST_RETRY_MS = 5_000
 const MAX_NAMED_TAGS = 200
 
-/** The backup set to compare with. It has no `tags` if it was made without an inventory. */
+/** The backup that the registry's contents are compared with. `tags` is absent if the backup has no list of image tags. */
 interface Expectation {
   readonly set?: BackupSet
   readonly tags?: readonly ListedTag[]
   /**
-   * True for the backup that `restore` chooses by default, unless it is marked, and for a later backup that adds images to it.
+   * True if this is the backup that `runbook restore` picks by default, and it is not flagged as showing a loss. Also true for a
+   * later backup that can be restored on top of the default backup to add more images.
    */
   readonly isBest?: boolean
-  /** Of the default backup and the later one, the one that is not `set`. A loss is resolved only when its tags are back too. */
+  /**
+   * Recovering all images can take two backups: the default backup, and a later backup with more images. If `set` is either of
+   * them, this is the other backup. The loss of images is over only when the tags of both backups can be pulled.
+   */
   readonly other?: { readonly name: string; readonly tags: readonly ListedTag[]; readonly isLater: boolean }
-  /** True if the backup set's broken tags are a loss that nobody has accepted. */
+  /**
+   * True if the tags that could not be pulled when the backup was made count as lost, and the user has not accepted that loss.
+   */
   readonly showsLoss?: boolean
 }
 
 interface RestoreState {
-  /** True if the restore has left DTR to later commands. */
+  /** True if the restore brought back UCP but not DTR, which a later command has to set up. */
   readonly isDtrPostponed?: boolean
-  /** True if the restore has found other images in the storage, and so has not loaded the set's. */
+  /** True if the restore did not load the backup's images, because the registry's storage already contained other images. */
   readonly hasSkippedImages?: boolean
-  /** Resolves once the store has recorded which cluster the restore replaced. The choice of the best backup depends on that. */
+  /**
+   * Resolves once the backup store knows which old cluster this restore has replaced. Wait for it before choosing the best
+   * backup, since that choice depends on it.
+   */
   readonly takeover?: Promise<void>
 }
 
 /**
- * Pulls every tag of the registry, and compares the result with a backup's inventory.
- * Records on the hosts that tags are missing, or that an earlier loss is resolved.
- * @param restoredBackup the backup that was restored. After a recovery, the newest unmarked backup is used.
+ * Pulls every tag of the registry, and compares the result with the list of tags that was saved in a backup. Then saves on the
+ * hosts that tags are missing, or that an earlier loss of images is over.
+ * @param restoredBackup the backup that was just restored. It is undefined after a recovery, which is compared with the newest
+ *   backup that shows no loss.
  * @returns the result, such as '4,812 of 4,812 tags can be pulled'
- * @throws CommandError 'failed' if tags are missing, or if the registry does not list them
+ * @throws CommandError 'failed' if tags are missing, or if the registry does not list its tags
  */
 export function compareRegistryWithBackup(
   playbook: ValidPlaybook,
@@ -98,7 +108,7 @@ export function pullRegistryTags<Result>(
 ): Promise<Result> {
   const { topology, without } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
-  // After a restore, members may still use their old port and scheme.
+  // After a restore, the registry's hosts may still use their old port and scheme (http or https), so ask each host first.
   const registry = options.isAfterRestore ? topology.registry : undefined
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
   return withConnectionToHosts(playbook, [accesses, queries], io, async connection => {
@@ -120,7 +130,8 @@ async function requireAllTagsAndSummarize(
 ): Promise<string> {
   const { file, topology } = playbook
   const expected = await readBackupToCompareWith(playbook, restoredBackup, io)
-  // Hosts that were silent when the restore began may answer now.
+  // If the backup came from a different image storage, the old storage's name was saved on the hosts when the restore began. Save
+  // it again, since hosts that were unreachable then may answer now.
   if (restoredBackup !== undefined)
     await recordFormerStorage(topology, expected.set?.registry, connection, io)
   const createUncheckedError = (reason: string) =>
@@ -131,7 +142,8 @@ async function requireAllTagsAndSummarize(
     )
   if (actual.tags === undefined) {
     const failure = createUncheckedError(actual.unlisted)
-    // A token server may give runbook's account no more than its own test repository.
+    // If an external token server handles logins, it may limit runbook's account to runbook's own test repository. Being denied
+    // the list of tags is then just a warning.
     if (actual.isDenied && topology.registry?.tokenServer) return `warning[RB1124] ${failure.message}`
     throw failure
   }
@@ -146,7 +158,8 @@ async function requireAllTagsAndSummarize(
   const share = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} ${claim}`
   const result = `${share} (${describeBasis('backup')})`
   const isEmpty = actual.tags.length === 0
-  // Without an inventory, an empty registry is right only if the backup set has brought its own copy of the images.
+  // If the backup has no list of tags, we cannot tell what the registry should contain. An empty registry then counts as a
+  // failure if the backup held no copy of the images either.
   const lacksCopy = restoredBackup !== undefined && !expected.tags && backupSet?.images?.kind === 'elsewhere'
   const knownLoss = await readRecordedImageLoss(topology, connection)
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
@@ -161,7 +174,8 @@ async function requireAllTagsAndSummarize(
       const restore = formatCommand({ verb: 'restore', file, flags: { backup: other.name } })
       return [result, ...method, sanitizeOutput(`${symptom}: run \`${restore}\` too`)].join('\n')
     }
-    // An older or a marked backup set lacks images itself, so its tags do not show that a loss is over.
+    // Only the best backup can show that an earlier loss of images is over. An older backup, or a backup flagged as showing a
+    // loss, lacks some images itself, so it is not enough that all its tags can be pulled.
     const endsLoss =
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
@@ -184,7 +198,8 @@ async function requireAllTagsAndSummarize(
       ? `${nameSomeTags(otherBroken)} cannot be pulled`
       : `only ${share} (${describeBasis('set')})`
     const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
-    // A restore may skip the images if no loss was recorded. So the backup counts as tried only if a loss was known.
+    // `triedSet` names a backup that was restored but did not bring the images back. Set it only if the loss was known
+    // beforehand, because otherwise the restore may not have loaded the images at all.
     const tried = knownLoss.loss &&
       mayHaveLoadedImages &&
       restoredBackup !== undefined && { triedSet: restoredBackup }
@@ -257,7 +272,7 @@ async function readBackupToCompareWith(
       return { ...expectation, isBest: true, other: { name: other.name, tags: otherTags, isLater } }
     })
   } catch (error) {
-    // A recovery needs neither the store nor its key, so it must not fail for the lack of them.
+    // A recovery works without the backup store and its decryption key, so just warn if either is unavailable.
     if (!(error instanceof StoreError || error instanceof CommandError)) throw error
     io.err(
       `the inventory of the backup cannot be read here, so tags that are gone go unnoticed: ${sanitizeOutput(error.message)}\n`,

@@ -1,5 +1,5 @@
-// `status` may run without access to the store.
-// So marks, damage, test restores and failures are also added to the hosts' backup records.
+// Each host keeps a small JSON file (a backup record) per backup, because `runbook status` may have no access to the backup
+// store. This module updates these files with data losses, damaged files, results of test restores, and failed backups.
 import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -25,7 +25,7 @@ import { readFactsAfresh, writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 
-/** Takes all records of one host and those of all hosts, and returns the records to write on that one host. */
+/** Given one host's backup records, and the backup records of all hosts, returns the records to write to that host. */
 type RecordChange = (
   records: readonly BackupRecord[],
   ofAllHosts: readonly BackupRecord[],
@@ -47,7 +47,11 @@ export function recordBackupFlawsOnHosts(
   })
 }
 
-/** @param restoredFiles the paths in the store that a restore has read */
+/**
+ * The hosts remember when a backup showed that an application's data was lost. This clears that warning for the data that has now
+ * been restored from another backup.
+ * @param restoredFiles the files that the restore has read, as paths in the backup store
+ */
 export function clearLossMarksOfRestoredFiles(
   playbook: ValidPlaybook,
   restoredFiles: readonly string[],
@@ -68,8 +72,8 @@ export function clearLossMarksOfRestoredFiles(
 }
 
 /**
- * Records in each host's newest backup record which restored parts are incomplete.
- * Replaces what earlier restores recorded for those parts.
+ * Saves on the hosts which volumes were restored with data missing, replacing what earlier restores saved for the same volumes.
+ * The list goes into each host's newest backup record.
  */
 export function recordIncompleteRestores(
   playbook: ValidPlaybook,
@@ -89,7 +93,10 @@ export function recordIncompleteRestores(
   )
 }
 
-/** A restore is recorded on the manager on which it begins. The others get a copy, so that the record outlives that host. */
+/**
+ * At first, only the manager on which a restore began knows about the restore. This copies that manager's entry to the other
+ * hosts, so that the information survives if the manager is lost.
+ */
 export function copyRestoreRecordToAllHosts(
   playbook: ValidPlaybook,
   backupName: string,
@@ -101,7 +108,10 @@ export function copyRestoreRecordToAllHosts(
   })
 }
 
-/** @param damage the problem that a check has found in the backup set; undefined if it is whole again */
+/**
+ * Tells the hosts whether a backup is damaged.
+ * @param damage the problem that verifying the backup has found, or undefined if the backup is intact again
+ */
 export function recordBackupDamageOnHosts(
   playbook: ValidPlaybook,
   backupName: string,
@@ -134,8 +144,9 @@ export function recordRestoreTrialsOnHosts(
 }
 
 /**
- * Records a failed backup on the hosts. A `resume` that completes the backup overwrites this record.
- * @param hasBegun false if the backup has changed no host. Then only hosts that already have backup records get this one.
+ * Saves on the hosts that a backup has failed. If `runbook resume` later completes the backup, it overwrites this entry.
+ * @param hasBegun false if the backup failed before it changed any host. The entry is then not written to hosts that have no
+ *   entries of earlier backups.
  */
 export function recordFailedBackupOnHosts(
   playbook: ValidPlaybook,
@@ -151,7 +162,10 @@ export function recordFailedBackupOnHosts(
   })
 }
 
-/** Updates the restic repository's health record on the hosts, and returns it. Hosts that are new or were down get it too. */
+/**
+ * Updates the file in which the hosts track the restic repository's health, and returns its contents. Hosts that are new or were
+ * down get the current file too.
+ */
 export async function updateRepositoryHealth(
   playbook: ValidPlaybook,
   change: (health: RepositoryHealth) => Partial<RepositoryHealth>,

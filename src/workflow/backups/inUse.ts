@@ -18,7 +18,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 interface Reader {
   readonly id: string
   readonly untilMs: number
-  /** The cluster that is being restored. Absent while the reader is still planning or prompting. */
+  /** The cluster that is being restored. Absent while the restore or drill is still planning, or waiting for confirmation. */
   readonly run?: { readonly cluster: string; readonly addresses: readonly string[] }
 }
 
@@ -43,7 +43,10 @@ async function writeReaders(store: Store, backupName: string, readers: readonly 
 const listAddresses = (topology: Topology): readonly string[] =>
   listMachines(topology).map(({ address }) => address)
 
-/** Once a resumed restore has finished, releases the holds of all of the cluster's stopped restores on that backup. */
+/**
+ * Called when a resumed restore has finished. Earlier, interrupted restores of this cluster may still have the backup flagged as
+ * in use. This removes their flags, so that the backup can be pruned again.
+ */
 export async function releaseAfterResume(
   store: Store,
   backupName: string,
@@ -62,7 +65,8 @@ export async function releaseAfterResume(
 }
 
 /**
- * Returns the functions with which one reader takes and releases a hold on a backup. A read-only store does not stop the restore.
+ * Returns functions with which a restore or a drill flags a backup as in use, and later removes the flag. If the flag cannot be
+ * written, as in a read-only backup store, the restore continues without it.
  */
 export function createBackupHold(io: Io) {
   const id = randomUUID()

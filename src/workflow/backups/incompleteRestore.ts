@@ -11,7 +11,10 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import { recordIncompleteRestores } from './hostRecords.ts'
 import type { RestoreRun } from './proofs.ts'
 
-/** Tells the hosts which volumes a run has restored incompletely. Returns the error with which that run ends, if any. */
+/**
+ * Saves on the hosts which volumes a run has restored with data missing. If there are any, returns the error that the command
+ * should fail with.
+ */
 export async function noteIncompleteVolumes(
   playbook: ValidPlaybook,
   { plan, events }: RestoreRun,

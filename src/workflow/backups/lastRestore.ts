@@ -11,11 +11,12 @@ import type { ValidPlaybook } from '../observe/load.ts'
 type Note = Omit<LastRestore, 'ageSeconds'>
 
 const NOTE_FILE = 'restored.json'
-/** Maximum number of backups to search for that record, since each costs a request. */
+/** Maximum number of backups in which to look for a `restored.json` file, since each lookup costs a request to the store. */
 const MAX_READ_SETS = 16
 
 /**
- * The record is also kept on this machine: the backup may be read-only or pruned, and `status` does not read the record from S3.
+ * The time of the last restore is saved in the backup, and also in this local folder. The backup may be read-only or get pruned,
+ * and `runbook status` does not read that file from S3.
  */
 const openLocalNotes = ({ folder }: ValidPlaybook) => openDirectoryStore(join(folder, '.runbook'))
 const nameLocalNote = ({ topology }: ValidPlaybook): string => `${topology.name}.${NOTE_FILE}`
@@ -36,7 +37,10 @@ export async function rememberRestore(
   if (isStillKept) await store.put(`${note.set}/${NOTE_FILE}`, streamText(text)).catch(warnOf('the store'))
 }
 
-/** @param backupNames the cluster's sets, newest first */
+/**
+ * Finds the most recent full restore of any of the cluster's backups.
+ * @param backupNames the names of the cluster's backups, newest first
+ */
 export async function readLastRestore(
   playbook: ValidPlaybook,
   store: Store | undefined,

@@ -46,10 +46,10 @@ import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { findLostStorage, reportLostStorage } from '../../diagnosis/lostStorage.ts'
 
 /**
- * Tells whether the users' images are lost, and how to restore them. There are three signs of a loss:
- * - sampled images that cannot be pulled
- * - a loss that the hosts have recorded, or a wiped storage
- * - an empty registry, although a backup lists tags
+ * Finds out whether images in the registry were lost, and how to restore them. Any of these counts as a loss:
+ * - Some images in a sample cannot be pulled.
+ * - The hosts remember an earlier loss, or the registry's storage was wiped.
+ * - The registry is empty, although a backup lists image tags.
  */
 export async function findLostImages(
   playbook: ValidPlaybook,
@@ -75,10 +75,12 @@ export async function findLostImages(
     isUnmarkedBackupOfRunningRegistry(topology, facts, backup) && !mayLackLostImagesUnnoticed(backup, loss)
   const source = chooseImageBackup(topology, listing, accepts)
   const tagsOfBackup = source && (await readTagsIfPossible(playbook, source, io))
-  // A clean sample may contain only tags that were pushed after the loss, so pull all tags.
+  // The hosts remember a loss of images, yet every sampled tag can be pulled. The sample may consist of tags that were pushed
+  // after the loss, so pull all tags to be sure.
   const isUnclear = loss && unpullableTags?.length === 0
   const tags = isUnclear ? await pullTags(topology, facts, connection) : undefined
-  // Without a backup's inventory, a tag whose pull gets no answer must still count as unchecked.
+  // A tag whose pull got no answer must be reported as unchecked. If there is no backup with a list of tags to compare with, use
+  // these unanswered tags as the list, so that they are not overlooked.
   const comparison = tags && compareInventories(tagsOfBackup ?? listUncheckedTags({ tags }), tags)
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
   if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup)) {
@@ -99,11 +101,15 @@ export async function findLostImages(
       { ...reportLoss(message, chooseRestoreOption(topology, source.set, isEmpty, file)), source },
       file,
     )
-  // Sampled images that cannot be pulled are reported by a separate finding.
+  // If the only symptom is that some sampled images cannot be pulled, a separate check reports that.
   return loss || isEmpty ? reportLoss(message, adviseManualRepair(NO_BACKUP_HELP)) : undefined
 }
 
-/** A backup made between two losses is marked, but has the only copy of the images that were pushed after the first loss. */
+/**
+ * Reports images that are missing from the registry but exist in a later backup. Suppose images were lost twice. A backup made
+ * between the two losses is flagged as lacking images, yet it has the only copy of the images that were pushed after the first
+ * loss.
+ */
 async function findLostImagesOfLaterBackup(
   playbook: ValidPlaybook,
   later: BackupSummary & { readonly set: BackupSet },
@@ -121,7 +127,10 @@ async function findLostImagesOfLaterBackup(
   return { ...reportLoss(`${symptom}; ${describeImageLoss(loss)}`, wayBack), source: later }
 }
 
-/** Finds the backup to fill a new storage from. The old storage may only be down, so its images do not count as lost yet. */
+/**
+ * Finds the backup from which to fill a new image storage that replaces an unreachable storage. The old storage may come back, so
+ * its images are not considered lost for good yet.
+ */
 async function findBackupForNewStorage(
   playbook: ValidPlaybook,
   lostStorage: string,
@@ -156,7 +165,7 @@ function chooseImageBackup(topology: Topology, backupSets: readonly BackupSummar
   return choose(backup => isUsable(backup) && backup.set?.images?.kind !== 'elsewhere') ?? choose(isUsable)
 }
 
-/** `unpullableTags` is undefined if no sample could be taken. */
+/** In the result, `unpullableTags` is undefined if the registry's tags could not be sampled. */
 function collectSignsOfImageLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
   const sample = findImageSample(topology, facts)
   const sampledTagCount = sample?.tags?.length
@@ -221,12 +230,18 @@ async function pullTags(topology: Topology, facts: Facts, connection: Connection
   return access && (await pullAllTags(access, connection))?.tags
 }
 
-/** Lists the lost tags that restoring the image files could fix. That does not bring back tags that DTR's database lacks. */
+/**
+ * Lists the lost tags that restoring the image files could bring back. DTR keeps its tags in a database, so restoring files does
+ * not help with a tag that is missing from that database.
+ */
 function listRestorableTags({ dtr }: Topology, { missing, otherBroken }: Comparison): readonly ListedTag[] {
   return [...missing.filter(({ fault }) => !dtr || fault !== TAG_IS_GONE), ...otherBroken]
 }
 
-/** False if a backup set is known to have none of the lost images, so that restoring it would be in vain. Either list may be unknown. */
+/**
+ * Returns false if the backup is known to contain none of the lost images, so that restoring it would be pointless. Either list
+ * of tags is undefined if it is not known.
+ */
 function mayBackupContainLostImages(
   backedUpTags?: readonly ListedTag[],
   lostTags?: readonly ListedTag[],
@@ -246,14 +261,18 @@ function reportUnreadableStore(reason: string, file: string): Finding {
 function isUnmarkedBackupOfRunningRegistry(topology: Topology, facts: Facts, backup: BackupSummary): boolean {
   const { name, set: backupSet } = backup
   if (isMarked(backup)) return false
-  // A reset removes DTR's tags, but leaves the open registry's images in its storage.
+  // `runbook reset` deletes DTR's tags, but leaves the images of the open-source registry in their storage. So only for DTR does
+  // it matter whether the cluster was reset since the backup.
   if (!topology.dtr) return backupSet?.registry !== undefined
   const swarmIds = listSwarmIds(topology, facts)
   const isOfRunningDtr = backupSet?.dtr !== undefined && isBackupOf(topology, backupSet, { swarmIds })
   return isOfRunningDtr && !wasClusterResetSinceBackup(topology, facts, name)
 }
 
-/** True for a backup set from after the loss whose run was killed before it could be marked. */
+/**
+ * True if the backup was made after the loss of images but was never checked for missing images, because runbook was killed
+ * first.
+ */
 function mayLackLostImagesUnnoticed(
   { assessment, keptAt: storedAt = '' }: BackupSummary,
   loss: ImageLoss | undefined,
@@ -288,7 +307,8 @@ function chooseRestoreOption(
     )
   if (images && !isSetName(backupName))
     return adviseManualRepair(`set '${backupName}' has the images: ${RENAME_HELP}`)
-  // A snapshot replaces the whole storage, so it is never restored automatically under a running DTR, or over existing images.
+  // Restoring a storage snapshot replaces the whole storage. If DTR is running, or if the registry still has images, the user has
+  // to do that by hand.
   if (images?.kind === 'snapshot' && (topology.dtr || !isEmpty)) {
     const declared = findSnapshotRestore(topology)
     const how = declared

@@ -34,7 +34,8 @@ function withBackupSeenFrom(otherFolder: string, { topology, folder }: ValidPlay
 }
 
 /**
- * Returns the copy's playbook with the original's addresses and backups.
+ * Prepares to restore the backup of one cluster (`playbook`) into a second cluster (`copy`). Returns the second cluster's
+ * playbook, extended with the first cluster's addresses and backup settings.
  * @throws CommandError 'refused' if the two playbooks share something that must differ, such as the name
  */
 export function withOriginal(
@@ -75,14 +76,17 @@ export function withOriginal(
   }
 }
 
-/** A copy never restores a storage snapshot, since that would roll back the original's storage. */
+/**
+ * When restoring into a second cluster, never restore a storage snapshot, since that would roll back the storage of the original
+ * cluster.
+ */
 function withoutSnapshot(images: NonNullable<BackupSpec['images']>): typeof images {
   return images.kind === 'snapshot' ? { kind: 'elsewhere', where: 'a snapshot of the storage' } : images
 }
 
 /**
- * A restore checks the storage that its backup was made from for newer images.
- * A copy must not touch that storage, so its address is removed.
+ * A restore normally looks for newer images in the storage that the backup was made from. A restore into a second cluster must
+ * not touch the original cluster's storage, so this removes that storage's address from the backup's metadata.
  */
 function withoutStorageOfOriginal(
   { dtr, registry, images, ...rest }: BackupSet,
@@ -103,7 +107,10 @@ function withoutStorageOfOriginal(
   }
 }
 
-/** Adapts the original's backup for a restore into the copy. @throws CommandError 'refused' for any other cluster's backup */
+/**
+ * Adapts a backup of the original cluster so that it can be restored into a second cluster (`copy`).
+ * @throws CommandError 'refused' if the backup was not made of the original cluster
+ */
 export function toSourceOfCopy(source: RestoreSource, copy: ValidPlaybook): RestoreSource {
   const { set: name } = source.set
   const originalName = copy.topology.original?.name

@@ -29,8 +29,8 @@ export interface RestoreRun {
 }
 
 /**
- * Judges the parts that hold data, from the run's journal.
- * The restore itself only warns about a missing table, since most of the data is better than none.
+ * Reads a restore's log to determine, for each part of the backup that holds data, whether it was restored completely. A missing
+ * database table counts as a failure here, although the restore just warns about it (most of the data is better than none).
  */
 export function listProofsOfParts(backupSet: BackupSet, { plan, events }: RestoreRun): readonly Proof[] {
   const started = new Set(events.flatMap(event => (event.kind === 'op-started' ? event.step : [])))
@@ -68,7 +68,8 @@ function findFlawOfData(part: string, lines: readonly string[]): Proof | undefin
 const hasData = ({ data = [] }: BackupSet, part: string): boolean => data.some(({ name }) => name === part)
 
 /**
- * Adds a failed result for data that the original's playbook backs up but the backup lacks, whether or not the copy declares it.
+ * Adds a failed result for each volume or service that the original cluster's playbook says to back up, but that is missing from
+ * the backup. It makes no difference whether the cluster that was restored into declares that volume or service.
  */
 export function withMissingDataFailed(
   proofs: readonly Proof[],
@@ -85,7 +86,10 @@ export function withMissingDataFailed(
   ]
 }
 
-/** Lists what a reader of a drill's report must know about the set, even if all of it comes back. */
+/**
+ * Lists the backup's shortcomings that a drill's report must mention even if the restore succeeds, such as volumes that are not
+ * backed up.
+ */
 export function listCaveatsOfBackup(original: Topology, backupSet: BackupSet): readonly string[] {
   const leftOut = listVolumeDataItems(original)
     .filter(({ name, isDataPart }) => !isDataPart && !hasData(backupSet, name))
@@ -94,7 +98,11 @@ export function listCaveatsOfBackup(original: Topology, backupSet: BackupSet): r
   return [...leftOut, ...moments.map(({ message }) => message)]
 }
 
-/** Judges a copy that was restored whole: each part, and the images by pulling every tag. @throws StoreError */
+/**
+ * Checks a full restore into a second cluster, and returns a result for each part of the backup. The images are checked by
+ * pulling every tag.
+ * @throws StoreError
+ */
 export async function proveCopy(
   topology: Topology,
   backupSet: BackupSet,

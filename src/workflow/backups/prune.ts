@@ -11,9 +11,10 @@ import { mustBeNamed } from '../../diagnosis/soundBackups.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /**
- * Lists the backups of the same cluster as the new backup, since other clusters may share the store.
- * Skips backups with names that runbook would not give.
- * After a takeover, the replaced cluster sees only its own later backups, and the replacement sees only the others.
+ * Lists the backups that belong to the same cluster as the new backup, since several clusters may share a backup store. Backups
+ * whose name runbook would not have generated are skipped.
+ * After a restore has replaced a cluster, the old cluster may keep making backups. These backups are listed only for the old
+ * cluster, and all other backups only for its replacement.
  */
 function listBackupsOfCluster(
   backupSets: readonly BackupSummary[],
@@ -45,7 +46,7 @@ export async function discardUnfinishedFiles(
   for (const { file } of files) await store.discardUnfinished?.(`${name}/${file}`)
 }
 
-/** Deletes the cluster's backup sets that `keep` no longer wants, and returns them. */
+/** Deletes the cluster's backups that have expired according to `backup.keep`, and returns the deleted backups. */
 export async function pruneOlderBackups(
   store: Store,
   backupSets: readonly BackupSummary[],
@@ -55,7 +56,7 @@ export async function pruneOlderBackups(
 ): Promise<readonly BackupSummary[]> {
   const parts = created.data.map(({ name }) => name)
   const getTimeMs = ({ keptAt = '' }: BackupSummary): number => Date.parse(keptAt) || 0
-  // The set that was just created sorts before others with the same time.
+  // If several backups have the same timestamp, treat the backup that was just created as the newest.
   const newestFirst = listBackupsOfCluster(backupSets, created).toSorted(
     (a, b) => getTimeMs(b) - getTimeMs(a) || Number(b === created) - Number(a === created),
   )
@@ -82,7 +83,10 @@ export async function pruneOlderBackups(
   return expired
 }
 
-/** Leaves out a set that is being restored, and the later ones, from which that restore may take newer parts. */
+/**
+ * Filters out a backup that is being restored right now. All newer backups are filtered out too, because the restore may take
+ * newer copies of some data from them.
+ */
 async function withoutBackupsInUse(store: Store, newestFirst: readonly BackupSummary[], io: Io) {
   for (const [index, { name }] of [...newestFirst.entries()].toReversed()) {
     if (!(await isBackupInUse(store, name, io))) continue

@@ -7,8 +7,9 @@ import { type Connection, openHostSessions } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 
 /**
- * Connects to the hosts again after a run, to look at its result and to note a loss.
- * @param dataWithSecretRefs data with further secret references to load
+ * Opens new SSH connections to the playbook's hosts, calls `work`, and closes them. Used after a run, for example to check the
+ * result or to tell the hosts about lost images.
+ * @param dataWithSecretRefs any value. The secrets that it refers to are loaded along with the SSH login secrets.
  */
 export async function withConnectionToHosts<Result>(
   { topology: { hosts, ssh }, folder, without: skippedHosts }: ValidPlaybook,

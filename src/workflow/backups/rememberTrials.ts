@@ -6,7 +6,10 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { OpenBackups } from './backups.ts'
 import { recordRestoreTrialsOnHosts } from './hostRecords.ts'
 
-/** Remembers trials of a backup set's parts: in the store for `restore` and `keep`, and on the hosts for `status`. */
+/**
+ * Saves the results of a test restore in two places: in the backup store, where `runbook restore` and pruning read them, and on
+ * the hosts, where `runbook status` reads them.
+ */
 export async function rememberTrials(
   { store, playbook }: Pick<OpenBackups, 'store' | 'playbook'>,
   backupName: string,

@@ -1,4 +1,4 @@
-// What `restore --repository` does before and after its run.
+// For `runbook restore --repository`, which restores one image repository: chooses the backup, and checks the result afterwards.
 import { readBackupSummary, type BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
@@ -20,8 +20,8 @@ import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 const getRepository = ({ tag }: ListedTag): string => tag.slice(0, tag.lastIndexOf(':'))
 
 /**
- * Returns the name of the best backup that lists the repository, which may have been deleted before the newest backup.
- * A backup without an inventory may have it too, and counts.
+ * Returns the name of the best backup that contains the image repository. Older backups are searched too, since the repository
+ * may have been deleted before the newest backup was made. A backup without a list of image tags is assumed to contain it.
  */
 export async function findBackupWithRepository(
   backups: OpenBackups,
@@ -51,8 +51,8 @@ export async function findBackupWithRepository(
 }
 
 /**
- * Pulls the repository's tags that the backup set lists, and returns a line with the result.
- * @throws CommandError 'failed' unless all of them can be pulled
+ * Pulls each tag that the backup lists for one image repository, and returns a line with the result.
+ * @throws CommandError 'failed' unless all of these tags can be pulled
  */
 export async function checkRestoredRepository(
   source: PlaybookSource,

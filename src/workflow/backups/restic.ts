@@ -54,7 +54,10 @@ function listSnapshotProblems(summary: BackupSummary, lines: readonly string[]):
   )
 }
 
-/** Checks the repository's structure and `percent` of its data. `problems` are those of `summary`; `lines` is absent if nothing was checked. */
+/**
+ * Checks the structure of the restic repository, and reads `percent` percent of its data. Returns the problems of the backup
+ * `summary`, and the check's output in `lines`. `lines` is absent if the check did not run.
+ */
 async function checkRepository(
   playbook: ValidPlaybook,
   summary: BackupSummary,
@@ -84,7 +87,7 @@ async function checkRepository(
   return { problems: [...listSnapshotProblems(summary, lines), ...errors], lines }
 }
 
-/** Checks the repository, and returns what is wrong with a backup set's snapshots. Notes nothing. */
+/** Checks the restic repository, and returns the problems of one backup's snapshots. Does not save the result anywhere. */
 export async function findSnapshotProblems(
   playbook: ValidPlaybook,
   summary: BackupSummary,
@@ -94,7 +97,10 @@ export async function findSnapshotProblems(
   return (await checkRepository(playbook, summary, [], percent, io)).problems
 }
 
-/** Like `findSnapshotProblems`, but also records the results for the repository and for the cluster's other backups. */
+/**
+ * Like `findSnapshotProblems`, but also saves what the check has found out about the health of the restic repository and of the
+ * cluster's other backups.
+ */
 export async function verifyRepository(
   backups: OpenBackups,
   summary: BackupSummary,
@@ -129,7 +135,11 @@ export async function verifyRepository(
   return problems
 }
 
-/** Adds to a backup's recorded damage. @param isRestWhole true if its other snapshots were just read without errors */
+/**
+ * Adds newly found problems to the saved list of a backup's damaged files.
+ * @param isRestWhole true if the backup's other restic snapshots were just read without errors, so that their old entries can be
+ *   dropped
+ */
 export function rememberSnapshotProblems(
   backups: OpenBackups,
   summary: BackupSummary,
@@ -142,7 +152,7 @@ export function rememberSnapshotProblems(
   return rememberCheck(backups, summary, [...found, ...standing], io)
 }
 
-/** Deletes the snapshots of the removed backups, and records the outcome in the repository's health. */
+/** Deletes the restic snapshots that belong to pruned backups. Saves on the hosts whether that failed or revealed damage. */
 export async function forgetSnapshots(
   playbook: ValidPlaybook,
   backupSets: readonly BackupSummary[],
@@ -208,7 +218,7 @@ function runRestic(
 const listCleanLines = (text: string, { runtime }: Connection): readonly string[] =>
   runtime.redact.text(text).split('\n').filter(Boolean).map(sanitizeOutput)
 
-/** Runs a command on a host, and ends `output` after it. */
+/** Runs a restic command on a host, streams its stdout into `output`, and then closes `output`. */
 export async function streamRestic(
   command: Command,
   host: HostName,

@@ -1,4 +1,4 @@
-// Reads and verifies the backup sets that `chooseRestore` names.
+// Verifies the files of the backups that a restore is about to use.
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import {
@@ -39,13 +39,16 @@ export interface CheckOptions extends Pick<ChoiceOptions, 'readFacts'> {
   readonly log?: (line: string) => void
   readonly trustsArchives?: boolean | undefined
   readonly verbose?: boolean | undefined
-  /** Keeps the chosen set from being pruned. Absent in a dry run. */
+  /** Flags the chosen backup as in use, so that it is not pruned during the restore. Absent in a dry run. */
   readonly hold?: BackupHold | undefined
   /** Gets the result of each check. Absent in a dry run, which writes nothing. */
   readonly remember?: (summary: BackupSummary, problems: readonly FileProblem[]) => Promise<void>
 }
 
-/** Verifies the named backup set, or else the best one. Throws with the set's problems if the restore needs a file that has any. */
+/**
+ * Verifies the backup with the given name, or by default the best backup. Throws if a file that the restore needs is missing or
+ * damaged.
+ */
 export async function verifyBackupForRestore(
   opened: Backups,
   name: string | undefined,
@@ -103,7 +106,10 @@ async function listBackupsIfPossible({ store, playbook }: Backups): Promise<read
   return (await listAssessedBackups(store, playbook.topology).catch(ignoreStoreError)) ?? []
 }
 
-/** Takes each volume and service, and a swarm without UCP, from a later backup if that has a newer, intact copy. */
+/**
+ * A later backup may have a newer copy of a volume or of a service's data than the chosen backup. If that copy is intact, it is
+ * restored instead. The same goes for the swarm's own state, in a cluster without UCP.
+ */
 async function withLaterCopies(
   backups: Backups,
   source: RestoreSource,
@@ -122,7 +128,7 @@ async function withLaterCopies(
     const later = laterData.get(part.name)
     const copy = later?.data.find(({ name }) => name === part.name)
     const volume = listVolumes(topology).find(one => nameVolumeData(one) === part.name)
-    // The playbook may no longer have the commands that load the later dump.
+    // The later backup may hold a database dump that cannot be loaded, because the playbook no longer has the commands for that.
     const isLoadable = later && copy && (!volume || canRestoreVolumeFromPart(volume, copy))
     const isUsable = isLoadable && (await canUse(later, part.name, file => isFileNeeded(later, file, wanted)))
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)
@@ -143,7 +149,10 @@ async function withLaterCopies(
   return { ...withData, set: backupSet, sha256: { ...source.sha256, papers, swarm } }
 }
 
-/** Returns a function that tells whether the files of a later copy are intact, and reports it if not. Each backup set is read once. */
+/**
+ * Returns a function that checks whether the needed files of a later backup are intact, and prints a message if they are not.
+ * Results are cached, so that each backup is read once.
+ */
 function createLaterCopyVerifier(backups: Backups, { log, trustsArchives, remember }: CheckOptions) {
   const listBadFiles = async (later: BackupSummary): Promise<readonly string[]> => {
     if (trustsArchives) return []

@@ -53,7 +53,7 @@ interface Route {
 }
 
 const CHECKSUM_FILE = 'SHA256SUMS'
-/** A multiple of three, so that only a file's last line of base64 is padded. */
+/** Bytes per line of base64. A multiple of three, so that only the last line of each file needs padding. */
 const LINE_BYTES = 12_288
 
 export function openStoreWithoutCipher(
@@ -82,7 +82,10 @@ export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promis
   return updateRepositoryHealth(backups.playbook, () => ({ lacksSetFiles: failure !== undefined }), io)
 }
 
-/** Also syncs the recorded takeovers between the store and the repository. Returns the reason if it fails. */
+/**
+ * Copies this cluster's complete backups into the restic repository. Also syncs, in both directions, the entries that say which
+ * cluster has replaced which after a restore. Returns an error message on failure.
+ */
 export async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | undefined> {
   const {
     playbook,
@@ -101,8 +104,8 @@ export async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<strin
     )
   }
   try {
-    // A backup works with credentials that cannot list the bucket.
-    // Backups in S3 survive the controller, so they can do without the copy.
+    // Making a backup does not require permission to list the S3 bucket, so ignore a failed listing. Backups in S3 survive the
+    // loss of this machine anyway, so they can do without a copy in the restic repository.
     const wanted = ((await listBackupSummaries(store).catch(ignoreStoreError)) ?? []).filter(belongsThere)
     if (wanted.length === 0) return undefined
     return await withConnectionToHosts(playbook, restic, io, async connection => {
@@ -197,8 +200,9 @@ export async function fetchSet(
 }
 
 /**
- * Stores all files except the checksum file, whose text is returned.
- * Hosts can write to the repository, so file names are untrusted, and must be a single word.
+ * Decodes a stream of base64-encoded files and writes them to the backup store. The checksum file is not written; its text is
+ * returned instead. The file names are untrusted, because hosts can write to the restic repository, so each name must be a single
+ * word.
  */
 async function decodeFiles(input: PassThrough, store: Store, name: string): Promise<string | undefined> {
   const lines = createInterface({ input })[Symbol.asyncIterator]()

@@ -1,5 +1,5 @@
-// Records which cluster has replaced which.
-// The records are in the store, and reach other controllers through the restic repository.
+// When a restore replaces an old cluster with a new cluster, we call that a takeover. Takeovers are saved in the backup store,
+// and reach other machines that run runbook through the restic repository.
 import { listBackupSummaries, readTakeovers, writeTakeovers } from '../../adapters/stores/backupSets.ts'
 import { buildTakeover, listTakeovers } from '../../diagnosis/lineage.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
@@ -15,7 +15,8 @@ export function describeReplacedBackups([newest, ...older]: readonly ListedBacku
 }
 
 /**
- * Adds the given takeovers to the store, and those inferred from its backups, since backups get pruned. Returns all takeovers.
+ * Saves in the backup store that one cluster has replaced another (a takeover). Takeovers that can be inferred from the existing
+ * backups are saved too, since these backups will eventually be pruned. Returns all known takeovers.
  */
 export async function addTakeovers(
   store: Store,
@@ -29,7 +30,10 @@ export async function addTakeovers(
   return all
 }
 
-/** Returns undefined if the takeover is already recorded, or if no cluster is replaced. */
+/**
+ * Builds the entry which says that a cluster, restored from the backup `start`, has replaced other clusters. Returns undefined if
+ * it has replaced no cluster, or if the backup store already has that entry.
+ */
 export async function findNewTakeover(
   store: Store,
   start: BackupSet,
