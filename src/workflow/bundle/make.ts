@@ -147,7 +147,7 @@ async function listEnginePackages(folder: string, engineVersion: string): Promis
   )
 }
 
-/** Downloads restic's executable as a host would, unless the folder has it. */
+/** Downloads the restic executable with the same script that hosts use, unless the bundle folder already has it. */
 async function downloadRestic(
   folder: string,
   { url, sha256 }: { readonly url: string; readonly sha256: string },
