@@ -15,7 +15,7 @@ const READ_KEYS = toSet(`
   nfsHost nfsPath node none notAfter notBefore options port prefix primary_replicas replicaID replicas served server state status
   storage storageVolume type ucpHost`)
 
-/** The words of the vendor's answers and of our scripts. */
+/** Words that are safe to publish, because they are part of the usual responses of UCP, DTR or our own scripts. */
 const WORDS = toSet(`
   0 1 80 443 8080 8443 400 401 402 403 404 500 502 503 a about access account addr address addresses admin after agent
   ago all an and api at auth authenticated authorization availability azure backup blobs broken bucket ca canonical cert
@@ -45,10 +45,13 @@ const TOKEN = new RegExp(
 /** A line with an HTTP status, or with the host's clock. */
 const NUMBER_LINE = /^(?:\d{3}|\d{10})$/
 const REPLICA_ID = /^[0-9a-f]{12}$/
-/** A JSON document up to its HTTP status, a PEM block, or else one line. */
+/**
+ * Splits command output into pieces. A piece is a JSON document (up to the line with the HTTP status that follows it), a PEM
+ * block, or a single line.
+ */
 const PART = /^[{[][^]*?(?=\n\d{3}$|(?![^]))|^-----BEGIN[^]*?(?:-----END.*|(?![^]))|.+/gm
 
-/** @param mask hides the secrets that runbook knows, even one that consists of listed words */
+/** @param mask hides the secrets that runbook knows. It is needed because a password could consist of allowlisted words. */
 export function createAnonymizer(mask: (text: string) => string) {
   const numbers = new Map<string, number>()
 
@@ -66,7 +69,8 @@ export function createAnonymizer(mask: (text: string) => string) {
 
   function filterValue(text: string, key: string): string {
     if (/^(?:true|false|)$/.test(text)) return text
-    // Include the key, so that a secret gets a different placeholder than the same word elsewhere, which a reader might guess.
+    // Derive the placeholder from the key and the value together. Otherwise a secret would get the same placeholder as the same
+    // word elsewhere in the output, where a reader might guess the word from its context.
     return READ_KEYS.has(key) || REPLICA_ID.test(key) ? filterWords(text) : replace(`${key}=${text}`)
   }
 

@@ -113,7 +113,8 @@ function serializeAnswers(answers: readonly Answer[]): string {
       fact,
       host: hosts.indexOf(host) + 1,
       understood: problem === undefined,
-      // False if the parser needs something that was replaced, such as a licence.
+      // True if the anonymized output passes or fails the check in the same way as the real output. False if the parser needs
+      // something that was anonymized, such as a licence.
       replays:
         fact !== 'ucp.license' &&
         explainUnexpectedAnswer(definition, args, { ...exit, stdout, stderr }) === problem,

@@ -1,4 +1,7 @@
-/** The queries of `inspect --check`: every command that reads UCP or DTR, once for each fact that runbook parses from it. */
+/**
+ * The queries of `runbook inspect --check`: every command that reads from UCP or DTR, once for each value that runbook parses
+ * from its output.
+ */
 import { getProperty, objectOrEmpty } from '../../os/text.ts'
 import { matchesSubset } from '../../plan/check.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -17,12 +20,12 @@ import { createRedact } from '../../run/redact.ts'
 import { describeMismatch } from '../../views/failure.ts'
 
 interface Question {
-  /** The hosts to ask, unless `listQuestions` builds the query. */
+  /** The hosts to send this query to. If absent, `listQuestions` has special code that builds the query. */
   readonly of?: 'managers' | 'replicas'
   readonly affects: string
-  /** A part of a healthy cluster's answer. */
+  /** Values that the parsed answer must contain if the cluster is healthy. */
   readonly is?: Json
-  /** Dotted paths that have a value in that answer. ID stands for the replica's id. */
+  /** Properties that must have a value in a healthy cluster's answer, as dotted paths. `ID` stands for the DTR replica's id. */
   readonly has?: readonly string[]
 }
 
