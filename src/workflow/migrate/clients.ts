@@ -152,7 +152,8 @@ function writeClientPlaybook(
   const source = readText(playbook.path)
   const read = createLocalFileReader(playbook.folder)
   const files = typeof source === 'string' && readPlaybookFiles(source, playbook.path, read).files
-  // With an inventory, the new playbook gets no hosts, and is applied with the same inventory.
+  // Copy the connection settings into the new playbook. If the hosts come from an inventory file, they are not copied, and the
+  // new playbook is applied with the same inventory.
   const [own] = files || []
   const merged = playbook.topology.inventory === undefined ? files && mergeBases(files, read).root : own?.root
   const sections = Object.entries((merged && merged.value) || {})

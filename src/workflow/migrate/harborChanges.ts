@@ -42,7 +42,10 @@ interface Project extends ProjectSettings {
   /** The project as Harbor's API returns it. Undefined if the project does not exist yet. */
   readonly current: Json | undefined
   readonly path: string
-  /** The project's repositories that the settings file lacks. A new role or a change of visibility would apply to them too. */
+  /**
+   * Repositories that exist in the Harbor project but are not in the settings file. Granting a role in the project, or changing
+   * its visibility, would affect these repositories too.
+   */
   readonly unlisted: readonly string[]
   /** Lists the project's resources of one kind, such as its members. Empty if the project does not exist in Harbor. */
   readonly list: (collection: string) => Promise<readonly Json[]>
@@ -326,7 +329,10 @@ function findUserMember(username: string, members: readonly Json[], { isLdap }: 
   return users.find(entry => readText(entry, 'entity_name').toLowerCase() === username.toLowerCase())
 }
 
-/** A group's member entry has the group's id, and its short name, or its DN if the short name is taken. */
+/**
+ * Finds the project member that stands for an LDAP group. Harbor lists such a member with the group's id and a name. That name is
+ * the group's short name, or its distinguished name (DN) if the short name was already taken.
+ */
 function findGroupMember(dn: string, members: readonly Json[], { groups }: Directory): Json | undefined {
   const isDn = (text: string): boolean => normalizeDn(text) === normalizeDn(dn)
   const known = groups.find(group => isDn(readText(group, 'ldap_group_dn')))
@@ -335,7 +341,10 @@ function findGroupMember(dn: string, members: readonly Json[], { groups }: Direc
   return entries.find(entry => getProperty(entry, 'entity_id') === getProperty(known, 'id'))
 }
 
-/** Harbor stores a DN as the directory gives it, in lower case, and finds a known group only by that exact text. */
+/**
+ * Normalizes an LDAP distinguished name (DN). Harbor stores a DN as the LDAP directory returns it, in lower case, and finds a
+ * known group only by that exact text.
+ */
 const normalizeDn = (dn: string): string =>
   dn
     .trim()

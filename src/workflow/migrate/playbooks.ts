@@ -8,7 +8,9 @@ import type { ValidPlaybook } from '../observe/load.ts'
 export interface MigrationPlaybooks {
   /** The DTR playbook, with the hosts of both playbooks. */
   readonly dtrPlaybook: ValidPlaybook
-  /** The new registry's topology, with the hosts of both playbooks. File paths are relative to the DTR playbook's folder. */
+  /**
+   * The new registry's resolved playbook, with the hosts of both playbooks. File paths are relative to the DTR playbook's folder.
+   */
   readonly registryTopology: Topology
   readonly spec: RegistrySpec
 }

@@ -15,10 +15,16 @@ import { RegistryError } from '../../run/images.ts'
 
 const PARALLEL = 8
 
-/** Reads a list from DTR's API, trying each path in turn. A refused request is recorded and yields an empty list. */
+/**
+ * Reads a list from DTR's API. If a path returns 404, the next path is tried. A refused request yields an empty list, and is
+ * later reported to the user as data that could not be read.
+ */
 type FetchList = (subject: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
 
-/** Returns who gets the rights of a team or of an organization's owners: their LDAP group, or else each current member. */
+/**
+ * Returns who should get the permissions of a DTR team, or of an organization's owners. That is the LDAP group that the team is
+ * synced with, if there is such a group, and otherwise each current member.
+ */
 type ReadHolders = (
   team: string,
   syncPath: string,
