@@ -1,6 +1,7 @@
 /**
- * The baseline: the description of the cluster that its healthy hosts agree with. `status` judges by it, and repairs, drills and
- * backups are planned toward it. `apply` and `plan` go by the playbook as it is written.
+ * The playbook may contain edits that have not been applied yet. This module works out the "baseline": the description of the
+ * cluster that matches what its healthy hosts actually run. `runbook status`, repairs, drills and backups use the baseline,
+ * whereas `runbook apply` and `runbook plan` use the playbook as it is written.
  */
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Edit } from '../../compile/repair.ts'
@@ -52,12 +53,16 @@ export interface Planned {
   readonly hosts: HostsRead
 }
 
-/** Playbook keys whose edit a repair would also roll out to the healthy load balancers. */
+/**
+ * Playbook keys that all load balancers share. If such a key was edited, repairing one host would also roll the edit out to the
+ * healthy load balancers.
+ */
 const KEY_SHARED_BY_BALANCERS = /^loadBalancer|externalUrl$/
 
 /**
- * Returns the playbook with the baseline's topology. The topology stays the same object unless an edit is left out.
- * Further queries are sent only if the playbook differs from the hosts' record, and they carry no secrets.
+ * Returns the playbook without the edits that have not been applied to the cluster yet. If there are no such edits, `topology`
+ * stays the same object. The hosts get extra queries only if the playbook differs from the last applied version, which the hosts
+ * store. These queries contain no secrets.
  */
 export async function chooseBaseline(
   playbook: ValidPlaybook,
@@ -71,7 +76,7 @@ export async function chooseBaseline(
   const succeeded = listSucceededMachines(playbook.topology, record)
   const current = record && withSuccessors(record, cluster.sections, playbook.topology, observation.facts)
   const baseline = await leaveOutEdits({ ...playbook, cluster }, observation, connection, io, current)
-  // The baseline's first manager may be one that the playbook's plan has not asked.
+  // Without the unapplied edits, the cluster's first manager may be a host that we have not queried yet, so ask the managers now.
   const nodeQueries =
     succeeded.length > 0
       ? listClusterManagers(baseline.topology).flatMap(host => [swarmQuery(host), swarmNodesQuery(host)])
@@ -100,7 +105,8 @@ async function leaveOutEdits(
   const written = { ...playbook, cluster, isOlder }
   const witness = createWitness(written, observation, connection)
   const { contradiction, ...recorded } = await chooseUncontradictedBaseline(written, record ?? {}, witness)
-  // The baseline must not depend on which facts the command has asked for.
+  // Ask the hosts explicitly what they run. Otherwise the result would depend on which queries the current command happened to
+  // send.
   const ofMembers =
     recordedKeys.length > 0 ? await witness.read(listRunningValueQueries(recorded.topology)) : facts
   const backedUp = record?.applied ? {} : await readVersionsOfLostProducts(playbook, facts, connection, io)
@@ -143,7 +149,7 @@ async function leaveOutEdits(
   ]
   if (keys.length === 0) return { ...playbook, findings, baseline: {} }
 
-  // 'docker.version' is exempt: a repair installs missing engines, but does not upgrade existing ones.
+  // An edit of 'docker.version' cannot reach healthy hosts: a repair installs Docker where it is missing, but never upgrades it.
   const isEntangled =
     violatedKeys.some(key => key !== 'docker.version') ||
     unfollowedKeys.some(key => isOlder || KEY_SHARED_BY_BALANCERS.test(key))
@@ -156,7 +162,7 @@ async function leaveOutEdits(
   }
   const isSame = topology === asWritten && stackKeys.length + ucpKeys.length === 0
   const edit = classifyEdit(keys, topology, written, record)
-  // `cluster` is omitted, so that a run does not record the playbook's edited settings as begun.
+  // Leave out the `cluster` property. Otherwise a run would save on the hosts that it has begun to apply the playbook's edits.
   return {
     ...rest,
     topology: isSame ? asWritten : withStacks,
@@ -165,7 +171,10 @@ async function leaveOutEdits(
   }
 }
 
-/** Pins each edited stack to its running release, and leaves out the stacks that were never applied. */
+/**
+ * Ignores unapplied edits to stacks: an edited stack stays at the release that is running, and a stack that was added but never
+ * deployed is dropped.
+ */
 function leaveOutUnappliedStackEdits(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
   const runningReleases = mapEditedStacksToRunningRelease(topology, facts)
   const addedStacks = listStacksAddedSinceLastApply(topology, facts, record)
@@ -195,7 +204,10 @@ function listStacksAddedSinceLastApply(topology: Topology, facts: Facts, record:
   return added.map(({ written: declaredStack }) => declaredStack)
 }
 
-/** Leaves out the promotion of a worker that was never applied as a manager, and a CA that no manager has yet. */
+/**
+ * Ignores two kinds of unapplied UCP edits: the promotion of a worker that has not become a manager yet, and a new certificate
+ * authority that no manager uses yet.
+ */
 function leaveOutUcpEdits(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
   const { ucp } = topology
   if (!ucp) return { ucpKeys: [] as string[] }
@@ -227,8 +239,8 @@ function classifyEdit(
       ? { key: `${name}.version`, wished, order: compareVersions(wished, running) }
       : []
   })
-  // Without a recorded commit, only a lower UCP or DTR version reveals an older checkout.
-  // The open-source registry may be downgraded on purpose.
+  // If the hosts don't know which git commit was applied, the only sign of an outdated checkout is that it asks for a lower UCP
+  // or DTR version than is running. The open-source registry does not count, because it may be downgraded on purpose.
   const isBehind =
     !applied?.commit && changes.some(({ key, order }) => order < 0 && key !== 'registry.version')
   if (isOlder || isBehind) return { is: 'older checkout', keys }
@@ -241,7 +253,10 @@ function classifyEdit(
   }
 }
 
-/** Connects to the hosts and chooses the baseline, for a command that has not made a plan yet. */
+/**
+ * Connects to the hosts, and returns the playbook without the edits that have not been applied yet. For commands that have not
+ * queried the hosts to make a plan.
+ */
 export async function readPlaybookWithoutUnappliedEdits(
   playbook: ValidPlaybook,
   io: Io,
@@ -253,7 +268,8 @@ export async function readPlaybookWithoutUnappliedEdits(
   const { runtime, sessions } = connection
   const answers = await readFactsFromHosts(listRecordQueries(topology.name, hostsToAsk), runtime, sessions)
   const copies = readRecordCopies(topology.name, hostsToAsk, answers.facts)
-  // A single copy of the record counts only if the hosts without a copy were wiped, so ask them what is installed.
+  // The hosts store the last applied playbook settings, and normally two hosts must agree on them. A single host's copy is
+  // trusted only if the hosts without a copy were wiped, so ask these hosts what is installed on them.
   const withoutCopy = hostsToAsk.filter(host => copies.get(host) === null)
   const facts = await createWitness(playbook, answers, connection).read(
     withoutCopy.flatMap(host => listInstallationQueries(topology, host)),

@@ -5,7 +5,10 @@ import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
 import { type UnansweredQuery, isAnswerOwed } from '../../diagnosis/unanswered.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 
-/** Retries the failed queries that should have been answered. `unanswered` lists those that failed again. */
+/**
+ * Retries the queries that failed although the host should have been able to answer them. The queries that fail again are
+ * returned in `unanswered`.
+ */
 export async function repeatFailedQueries(
   queries: readonly FactRef[],
   first: Pick<Observed, 'facts' | 'failureReasons' | 'timedOut' | 'unreachable'>,
@@ -37,7 +40,10 @@ export async function askTwice(queries: readonly FactRef[], known: Facts, connec
   return repeatFailedQueries(queries, first, known, connection)
 }
 
-/** Like `askTwice`, but a query that was sent along with the first round has had its first attempt. */
+/**
+ * Like `askTwice`, which sends queries and retries failed queries once. If a query was already sent in the first batch
+ * (`firstRound`), that counts as its first attempt.
+ */
 export async function askAfterFirstRound(
   queries: readonly FactRef[],
   { firstRound, unreachable }: { readonly firstRound?: Observed | undefined } & Pick<Observed, 'unreachable'>,

@@ -1,4 +1,7 @@
-/** Finds the description of the cluster that its healthy hosts agree with, among the record's versions and the playbook. */
+/**
+ * Finds the description of the cluster that matches what its healthy hosts actually run. The candidates are the current playbook
+ * and the earlier versions of it that the hosts store.
+ */
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import {
   type ClusterSections,
@@ -40,7 +43,8 @@ import type { Observation } from './observation.ts'
 export interface WrittenPlaybook extends Pick<ValidPlaybook, 'topology' | 'without'> {
   readonly cluster: NonNullable<ValidPlaybook['cluster']>
   /**
-   * True if a later commit was applied. The playbook's differences are then outdated settings, not edits, and are all ignored.
+   * True if the hosts were last set up from a later git commit than this checkout. Wherever the playbook differs from the hosts,
+   * it is then outdated rather than edited, so all its differences are ignored.
    */
   readonly isOlder: boolean
 }
@@ -48,16 +52,20 @@ export interface WrittenPlaybook extends Pick<ValidPlaybook, 'topology' | 'witho
 /** A candidate for the baseline. */
 export interface Candidate {
   readonly sections: ClusterSections
-  /** The sections as the topology has them. Some keys come only from the playbook (diagnosis/recordRules.ts). */
+  /**
+   * The settings that are actually in effect. They can differ from `sections`, because some keys are always taken from the
+   * current playbook. `RECORD_RULES` defines which keys these are.
+   */
   readonly effective: ClusterSections
   readonly topology: Topology
 }
 
 /**
- * Returns the first candidate that no healthy host contradicts:
- * 1. The last applied version.
- * 2. If a change was begun: the applied version plus the sections that the change has reached; then the whole change.
- * 3. The playbook. `contradiction` then says why the record is out of date.
+ * Returns the first of these cluster descriptions that no healthy host contradicts:
+ * 1. The settings of the last completed `runbook apply`.
+ * 2. If a later apply was started but not finished: the same settings, plus the sections that it has already changed.
+ * 3. All settings of that unfinished apply.
+ * 4. The current playbook. `contradiction` then says why the settings stored on the hosts are out of date.
  */
 export async function chooseUncontradictedBaseline(
   written: WrittenPlaybook,
@@ -87,13 +95,17 @@ export async function chooseUncontradictedBaseline(
   const reached = Object.fromEntries(Object.entries(begun.sections).filter(isReached))
   const halfway = await testVersion({ ...applied.sections, ...reached })
   const testedVersions = [halfway, await testVersion(begun.sections), await testVersion(sections)]
-  // If no version matches, the change stopped in the middle of a section.
+  // If no version matches the hosts, the unfinished apply stopped in the middle of a playbook section. Assume the half-applied
+  // version.
   return (testedVersions.find(({ isAgreed }) => isAgreed) ?? halfway).candidate
 }
 
 type Witness = ReturnType<typeof createWitness>
 
-/** Returns an object that queries the hosts about the settings in which candidates differ, and caches their answers. */
+/**
+ * Returns an object that queries the hosts to find out which of several cluster descriptions is actually running. It caches the
+ * answers.
+ */
 export function createWitness(
   written: Pick<ValidPlaybook, 'topology' | 'without'>,
   observation: Pick<Observation, 'facts' | 'unreachable'>,
@@ -114,7 +126,10 @@ export function createWitness(
   return {
     read,
     listAnswers: (): Facts => new Map(facts),
-    /** True if the playbook has removed a role from a host that is unreachable or wiped. */
+    /**
+     * True if a host is unreachable or wiped, and the current playbook has taken away one of the roles that the host has in
+     * `recorded`.
+     */
     async isLostHostReplaced(recorded: Topology): Promise<boolean> {
       const answers = await ask(recorded, written.topology)
       const isLost = (host: HostName): boolean => silent.has(host) || isWiped(recorded, answers, host)
@@ -122,7 +137,10 @@ export function createWitness(
         hosts.some(host => isLost(host) && !written.topology.roles[role]?.includes(host)),
       )
     },
-    /** True if the swarm lists a manager that only the begun change has. It counts toward the quorum even while it is stopped. */
+    /**
+     * True if an unfinished apply was adding a manager, and the swarm already lists that manager. Such a manager counts toward
+     * the quorum even while it is stopped.
+     */
     async hasManagerJoined(applied: Topology, begun: Topology): Promise<boolean> {
       const managers = getClusterSpec(applied)?.managers ?? []
       const added = getClusterSpec(begun)?.managers.filter(host => !managers.includes(host)) ?? []
@@ -142,9 +160,10 @@ export function createWitness(
 }
 
 /**
- * Tests the recorded sections against the hosts: first unchanged, then with the playbook's member lists.
- * If the playbook replaces a lost host, only the second variant is tested, since that edit is part of the repair.
- * @param versions all versions of the record
+ * Checks whether settings that the hosts have stored match what the hosts actually run. The settings are tried first as they are,
+ * and then with the lists of hosts taken from the current playbook. If the playbook replaces a lost host, the first try is
+ * skipped, because that replacement is part of the repair.
+ * @param versions all versions of the settings that the hosts have stored
  */
 async function testRecordAgainstHosts(
   written: WrittenPlaybook,
@@ -169,19 +188,24 @@ async function testRecordAgainstHosts(
     first ??= { candidate, contradictions }
     if (contradictions.length === 0) return { ...first, candidate, isAgreed: true }
   }
-  // The recorded sections yield no valid playbook, but they still show which keys were edited.
+  // If the settings that the hosts have stored do not yield a valid playbook, fall back to the current playbook. Keep the stored
+  // settings, though, since they still show which keys were edited.
   const unfollowed = { sections: recorded, effective: sections, topology: written.topology }
   return first ? { ...first, isAgreed: false } : { candidate: unfollowed, contradictions: [], isAgreed: true }
 }
 
-/** Returns undefined if the recorded values make the playbook invalid. */
+/**
+ * Applies the settings that the hosts have stored on top of the current playbook. Returns undefined if the result is not a valid
+ * playbook.
+ */
 async function overlayRecordOnPlaybook(
   playbook: WrittenPlaybook,
   recorded: ClusterSections,
   runningStorage?: object,
 ): Promise<Candidate | undefined> {
   const { written: document, sections: declared, resolveWith: resolveTopologyIfValid } = playbook.cluster
-  // A recorded balancer of another kind, or with another frontend, needs keys that only the playbook can give.
+  // The hosts store only some of the load balancer's settings. If the playbook now has another kind of load balancer or another
+  // frontend, these settings may lack required keys. So fall back to the playbook's own `loadBalancer` section.
   const { loadBalancer } = declared
   const fallbackIfRecordedBalancerIsInvalid = loadBalancer ? [{ ...recorded, loadBalancer }] : []
   for (const overrides of [recorded, ...fallbackIfRecordedBalancerIsInvalid]) {
@@ -196,8 +220,10 @@ async function overlayRecordOnPlaybook(
 }
 
 /**
- * Updates a candidate with what actually runs: the versions of UCP and DTR, DTR's ports, and the images' folder or export.
- * If a product does not run, a lower version from the playbook or `backedUp` wins, since a backup is restored at its own version.
+ * Updates a cluster description with what the hosts actually run: the versions of UCP and DTR, DTR's ports, and the folder or NFS
+ * export that holds the images.
+ * If UCP or DTR is not running, the version in `backedUp` (or else in the playbook) is used if it is lower than the
+ * description's. That is because a backup is restored with the version that made it.
  */
 export async function withRunningValues(
   written: WrittenPlaybook,
@@ -225,7 +251,8 @@ export async function withRunningValues(
   const withValues = (sections: ClusterSections) => withReplicaPorts(ports, withVersions(sections))
   const settings = findSettingsOfStorageThatDtrUses(written.topology, facts)
   const { kind, url, path }: StorageSettings = settings?.storage ?? { kind: '' }
-  // An object store needs keys, which only the playbook can give.
+  // DTR may be using a different storage than the playbook says. We adopt that storage only if it is a folder or an NFS export.
+  // An object store such as S3 needs access keys, which only the playbook can provide.
   const hasMoved =
     needsStorageMigration(written.topology.storage, settings) && ['local', 'path', 'nfs'].includes(kind)
   const storage = hasMoved

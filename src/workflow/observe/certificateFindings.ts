@@ -38,7 +38,7 @@ export function addCertificateFindings<S extends Pick<Observation, 'plan' | 'fac
   return { ...observed, findings: [...observed.findings, ...adjusted] }
 }
 
-/** Returns the topology without the UCP managers that join the cluster for the first time in these steps. */
+/** Returns the cluster description without the UCP managers that these steps add to the cluster for the first time. */
 function withoutJoiningManagers(topology: Topology, facts: Facts, steps: readonly Step[]): Topology {
   const { ucp } = topology
   if (!ucp) return topology

@@ -45,7 +45,10 @@ export function withWipedHostsMarked(copies: RecordCopies, topology: Topology, f
   return recordByHost
 }
 
-/** True for a worker that an unapplied edit promotes to manager. Like a new machine, it cannot have a copy of the record yet. */
+/**
+ * True for a worker that the playbook promotes to manager in an edit that has not been applied yet. Like a new machine, this host
+ * cannot yet have the cluster description that managers store.
+ */
 function awaitsPromotion(topology: Topology, facts: Facts, host: HostName): boolean {
   const withoutManagers = { ...topology, roles: { ...topology.roles, manager: [] } }
   return diagnoseHost(facts, host).is === 'worker' && !listRecordHosts(withoutManagers).includes(host)
@@ -53,7 +56,10 @@ function awaitsPromotion(topology: Topology, facts: Facts, host: HostName): bool
 
 export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`
 
-/** Warns about unusable copies of the record, and refuses to apply a playbook that is older than the applied one. */
+/**
+ * Checks the cluster description that the hosts have stored from the last apply. Warns about each host whose copy is unusable.
+ * Refuses `runbook apply` if the playbook comes from an older git commit than the last applied playbook.
+ */
 export function checkRecord(
   playbook: ValidPlaybook,
   observation: Observation,
@@ -87,7 +93,7 @@ function checkCommitIsNotOlder(
   const { sections, commit } = playbookVersion
   if (!cluster || !commit) return []
   const stackKeys = listStacksNeedingNewRelease(topology, facts).map(({ spec }) => `stacks.${spec.name}`)
-  // A plan for stacks alone changes nothing else.
+  // If `--only` selects stacks, nothing else is changed, so differences in the playbook's other sections don't matter.
   const sectionKeys = topology.only?.stacks ? [] : listEditedKeys(sections, cluster.sections)
   const customSteps = plan.steps.filter(comesFromPlaybook)
   const changesByCustomStep = customSteps.some(step =>

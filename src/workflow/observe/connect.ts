@@ -40,7 +40,7 @@ export interface RuntimeOptions {
   readonly may: 'look' | 'change'
   readonly io: Io
   readonly memory?: Runtime['memory']
-  /** A further guard for read-only commands. */
+  /** Extra shell code that runs on a host before read-only queries, for example to detect a file server that hangs. */
   readonly probeGuard?: string
 }
 
@@ -105,7 +105,7 @@ function loadRequestSender({ env }: Io): SendRequest {
   }
 }
 
-/** Returns a function that warns once of each bad file. */
+/** Returns a function that warns about an unusable file, at most once per file. */
 function createBadFileReporter(io: Io): ReportBadFile {
   const reported = new Set<string>()
   return (file, problem) => {

@@ -15,8 +15,8 @@ import type { Observation } from './observation.ts'
 import { isJoinStep } from '../../procedures/apply/swarm/join.ts'
 
 /**
- * Services are pinned by hostname, so a wiped host that a recovery rejoins would start them with empty volumes.
- * Reports that loss as `apply` does.
+ * Swarm services with volumes are pinned to a node by its hostname. If a recovery rejoins a wiped host under that name, these
+ * services would start with empty volumes. This reports such a data loss in the same way as `runbook apply`.
  */
 export async function checkWipedVolumeHostsAboutToJoin(
   playbook: ValidPlaybook,
@@ -42,7 +42,10 @@ export async function checkWipedVolumeHostsAboutToJoin(
   return findings.filter(({ path }) => paths.includes(path.join()))
 }
 
-/** A swarm without a leader cannot tell which node had a volume, so this only warns. */
+/**
+ * Warns about volumes that were not found on any node, and so may have been on a wiped host. This is not an error, because a
+ * swarm without a leader cannot tell which node had a volume.
+ */
 function warnOfUnlocatedVolumes(
   { topology, without }: ValidPlaybook,
   facts: Facts,

@@ -9,7 +9,7 @@ export const SEARCH_DEPTH = 4
 
 interface ExtendsChain {
   readonly path: string
-  /** Absolute paths of the files that it extends, the nearest first. */
+  /** Absolute paths of the playbooks that this playbook extends, directly or indirectly. The direct base comes first. */
   readonly bases: readonly string[]
   readonly lacksNameOrHosts: boolean
 }
@@ -40,7 +40,10 @@ function mayExtend(path: string): boolean {
   return typeof text === 'string' && /extends|\\[xuU\r\n]/.test(text)
 }
 
-/** Lists a file and the playbooks that extend it, without those that are only bases. Names are relative to `cwd`. */
+/**
+ * Lists the given playbook and all playbooks that extend it. Leaves out any playbook that cannot run by itself and just serves as
+ * a base for other playbooks. The paths are relative to `cwd`.
+ */
 export function listRunnablePlaybooksBasedOn(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const candidates = [cwd, dirname(path)].flatMap(folder => listYamlFiles(folder, cwd, SEARCH_DEPTH))
@@ -55,7 +58,10 @@ export function listRunnablePlaybooksBasedOn(file: string, cwd: string): readonl
     .map(playbook => (playbook.path === path ? file : relative(cwd, playbook.path)))
 }
 
-/** Returns the file itself, unless it lacks a name or hosts and other playbooks extend it. */
+/**
+ * A playbook that lacks a name or hosts may just be a base that other playbooks extend. In that case, returns these other
+ * playbooks. Otherwise returns the given file.
+ */
 export function expandAbstractBaseToRunnablePlaybooks(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const isIncompletePlaybook =
@@ -63,7 +69,10 @@ export function expandAbstractBaseToRunnablePlaybooks(file: string, cwd: string)
   return isIncompletePlaybook ? listRunnablePlaybooksBasedOn(file, cwd) : [file]
 }
 
-/** Lists the playbooks in the folder of a missing file, or the drills if that file is drill.yml. */
+/**
+ * Suggests alternatives to a file that does not exist, by listing the playbooks in the same folder. If the missing file is
+ * drill.yml, lists the drill files instead.
+ */
 export function listFilesLike(missingFile: string, cwd: string): readonly string[] {
   const kind = missingFile === 'drill.yml' ? 'drill' : 'runbook'
   return listYamlFiles(dirname(missingFile), cwd, 0).filter(file => readFileKind(resolve(cwd, file)) === kind)

@@ -12,7 +12,7 @@ import { getEffects } from '../../products/stepEffects.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { isGoalMet } from '../../plan/check.ts'
 
-/** Maximum number of skipped steps that a warning names. The plan's `without.left` has them all. */
+/** Maximum number of skipped steps to name in a warning. The full list is in the plan's `without.left`. */
 const MOST_NAMED_STEPS = 6
 
 /** Resolves `--without` (hosts or sites, separated by commas) to host names. @throws CommandError for an unknown name */
@@ -76,7 +76,8 @@ export function excludeHosts<
       : `${describeMissingHosts(missingHosts, observed.givenUp)}${dropped.length === 0 ? '' : `; left undone: ${droppedText}`}`,
     help,
   }
-  // A step that needs unselected hosts was checked without their answers, so its finding should blame the selection.
+  // If a step needs hosts that `--only` or `--limit` has left out, it was checked without querying these hosts. So reword the
+  // step's error to say that the flag is the cause.
   const findRefusedStep = (finding: Finding) =>
     isBySelection ? dropped.find(({ step }) => step === finding.step)?.step : undefined
   const findings = observed.findings.flatMap(finding => {
@@ -104,7 +105,7 @@ export function excludeHosts<
   }
 }
 
-/** Says whether the hosts of `--without` are only skipped, or removed from the cluster. */
+/** Says whether the hosts given with `--without` are just skipped, or are removed from the cluster. */
 function describeMissingHosts(hosts: readonly HostName[], givenUp: readonly HostName[] = []): string {
   const subject = (names: readonly HostName[]) => `${names.join(', ')} ${names.length === 1 ? 'is' : 'are'}`
   if (givenUp.length === 0) return `${subject(hosts)} skipped, not removed`
@@ -129,7 +130,7 @@ export function nameFlagsThatSelectHosts(selectionTerms: readonly string[] = [])
   return (areHostsImpliedByTags ? typedFlags : flagsThatNameHosts).join(' and ')
 }
 
-/** Lists the unselected hosts that these steps run on or ask. */
+/** Lists the hosts that the given steps run on or query, but that the user did not select with a flag such as `--only`. */
 function listNeededUnselectedHosts(plan: Plan, ids: readonly (StepId | undefined)[]): readonly HostName[] {
   const steps = plan.steps.filter(({ id }) => ids.includes(id))
   return listInvolvedHosts({ hosts: plan.hosts, steps, quorums: [] })
@@ -144,8 +145,8 @@ export function excludeUnneededUnreachable(observed: Observation): Observation {
 }
 
 /**
- * Excludes the unreachable hosts from a full restore, provided that it still restores all data.
- * An unreachable manager or replica may still have the data that would be restored, and is then not excluded.
+ * Lets a full restore go ahead without the unreachable hosts, provided that all data is still restored. An unreachable manager or
+ * DTR replica may still have the very data that is about to be restored, and is not skipped in that case.
  */
 export function excludeHostsThatRestoreCanSpare(observed: Observation, { roles }: Topology): Observation {
   const silent = [...observed.unreachable.keys()].sort()
@@ -158,7 +159,8 @@ export function excludeHostsThatRestoreCanSpare(observed: Observation, { roles }
     ...(restored.includes('dtr') ? (roles['dtr'] ?? []) : []),
   ]
   const leftOut = plan.steps.filter(({ id }) => reduced.plan.without?.left.some(({ step }) => step === id))
-  // Load balancer steps can wait: a later repair stage sets the balancers up without the unreachable servers.
+  // Steps that route clients to the cluster can be postponed. `runbook repair` later configures the load balancers without the
+  // unreachable servers.
   const leadsClients = ({ kind }: Step): boolean =>
     /^(loadBalancer|acceptance)\.|^dtr\.balanceLogins$/.test(kind)
   const canWait = (step: Step): boolean =>

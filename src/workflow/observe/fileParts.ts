@@ -2,7 +2,10 @@ import { createReadStream } from 'node:fs'
 import { type Bytes, StoreError } from '../../run/store.ts'
 import type { FileRange } from '../../run/runtime.ts'
 
-/** Chunk size for reading a file to upload. Each upload reads its own chunks: sharing them costs more garbage collection. */
+/**
+ * Chunk size for reading a file to upload. When a file goes to several hosts, each upload reads the file itself, because sharing
+ * the chunks between uploads causes more garbage collection.
+ */
 const PIECE_BYTES = 128 * 1024
 
 export async function* streamFileRange(range: Pick<FileRange, 'file' | 'from' | 'length'>): Bytes {

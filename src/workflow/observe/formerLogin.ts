@@ -1,6 +1,6 @@
 /**
- * Chooses the SSH login for a machine that has left the playbook.
- * The user and jump host in the hosts' record can only select a login that the playbook or the SSH configuration defines.
+ * Chooses the SSH login for a machine that was removed from the playbook. The hosts store that machine's user name and jump host,
+ * but these values are used only to pick among the logins that the playbook or the SSH configuration defines.
  */
 
 import type { Host } from '../../plan/step.ts'
@@ -14,7 +14,7 @@ import { listMachines, hasSameAddress, labelMachine } from '../../diagnosis/mach
 export const sendsPassword = ({ password, sudo }: Host): boolean =>
   password !== undefined || typeof sudo === 'object'
 
-/** Returns undefined if the machine's address is unknown, or a member in the playbook now uses it. */
+/** Returns undefined if the machine's address is unknown, or if a cluster member in the playbook now has that address. */
 export function chooseFormerLogin(topology: Topology, machine: Machine) {
   const { address, port, roles, login: route } = machine
   const hosts = Object.values(topology.hosts)
@@ -23,8 +23,8 @@ export function chooseFormerLogin(topology: Topology, machine: Machine) {
   const peer = hosts.find(({ name }) => name === peerName) ?? hosts[0]
   if (!peer || !/^[\w:][\w.:-]*$/.test(address) || inUse.some(host => hasSameAddress(host, machine)))
     return undefined
-  // The record must not decide which password is sent.
-  // If the playbook no longer has the recorded user, the SSH configuration decides.
+  // The user name comes from data stored on the hosts, which must not be able to choose which password we send. If no host in the
+  // playbook has that user name any more, the user is taken from the SSH configuration.
   const hasUser = (host: Host): boolean =>
     host.user === route?.user && (host === peer || !sendsPassword(host))
   const chosen = route ? [peer, ...hosts].find(hasUser) : peer
@@ -37,7 +37,10 @@ export function chooseFormerLogin(topology: Topology, machine: Machine) {
   return { host, open }
 }
 
-/** Opens sessions to the machine and to the playbook's hosts. Returns undefined if there is no login for the machine. */
+/**
+ * Opens SSH sessions to a machine that was removed from the playbook, and to the playbook's hosts. Returns undefined if no login
+ * can be chosen for the removed machine.
+ */
 export async function connectToFormerMachine(
   { topology, folder, hasOwnConnectTimeout }: ValidPlaybook,
   machine: Machine,

@@ -1,6 +1,6 @@
 /**
- * Inspects the machines that have left the playbook.
- * Their addresses come from the hosts' record, and may belong to someone else by now.
+ * Inspects machines that were removed from the playbook. Their addresses come from the cluster description that the hosts store,
+ * and may have been reassigned to someone else's machine since.
  */
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
@@ -45,7 +45,10 @@ const BALANCER_CONFIGS = new Map([
   ...Object.entries(balancerPrograms).map(([unit, { paths }]) => [unit, paths.config] as const),
 ])
 
-/** Finds the machines that the playbook replaces, and those that were given up and serve again. */
+/**
+ * Finds two kinds of former cluster members: machines that the playbook replaces with other machines, and machines that were
+ * declared lost but have come back and are running their services again.
+ */
 export async function observeFormerMachines(
   playbook: ValidPlaybook,
   { facts, unreachable }: Observation,
@@ -54,7 +57,8 @@ export async function observeFormerMachines(
   io: Io,
 ): Promise<Required<Pick<Diagnosis, 'successions' | 'returned' | 'refusingMachines'>>> {
   const { topology } = playbook
-  // If a replaced member's host is still in the playbook, the baseline keeps that member as long as the host answers.
+  // A replaced cluster member may still be listed under the playbook's `hosts`. It is then treated as a member for as long as it
+  // is reachable.
   const isListed = (machine: Machine): boolean => labelMachine(topology, machine) in topology.hosts
   const { nodes = [], replicas = [] } = topology.absent ?? {}
   const isAbsent = ({ name, replicaId = '' }: Machine) => nodes.includes(name) || replicas.includes(replicaId)
@@ -77,7 +81,8 @@ export async function observeFormerMachines(
         isUpInSwarm(topology, facts, machine) ??
         (await lookAtFormerMachine(playbook, machine, io, runtime.memory)).units.some(({ active }) => active),
     }))
-  // `apply --prune` can take a node out, as long as the swarm knows it.
+  // A node that is still under the playbook's `hosts` and still up in the swarm can be removed by `runbook apply --prune`, so it
+  // is not reported as a machine that has come back.
   const isLeftToPrune = (machine: Machine): boolean =>
     isListed(machine) &&
     machine.roles.some(role => NODE_ROLES.includes(role)) &&
@@ -106,7 +111,8 @@ export async function observeFormerMachines(
 }
 
 /**
- * Finds the machines that have left the playbook, but still run a service that has `members.list`. They still vote in its quorum.
+ * Finds machines that were removed from the playbook but still run a user-defined service with a `members.list` command. Such
+ * machines still vote in that service's quorum.
  */
 export async function findMachinesStillServing(
   playbook: ValidPlaybook,
@@ -153,7 +159,10 @@ function lookAtFormerMachine(
   return memory?.askOnce(JSON.stringify([address, port, login?.user, login?.jump]), look) ?? look()
 }
 
-/** Classifies a backup's machines that are no longer in the playbook: still serving, refusing the login, or gone. */
+/**
+ * Looks at the machines that a backup was made of and that are no longer in the playbook. Sorts them into machines that still run
+ * their services, machines that refuse our SSH login, and machines that are gone.
+ */
 export async function observeMachinesOfBackup(
   playbook: ValidPlaybook,
   { machines = [] }: BackupSet,
@@ -190,9 +199,11 @@ export function listUnitQueries(topology: Topology, machine: Machine) {
 }
 
 /**
- * Reads the units that are active or enabled on a machine, provided that it still belongs to this cluster. It does if its last
- * lock was this cluster's and predates its being given up, or if it was never locked and has the cluster's record. A load
- * balancer's unit counts only if runbook configured it, since the machine may also run an unrelated web server.
+ * Lists the cluster's systemd units that are active or enabled on a former member. The list is empty unless the machine still
+ * belongs to this cluster, which is so in two cases:
+ * - The last run that locked the machine was for this cluster, and began before the machine was declared lost.
+ * - No run has ever locked the machine, but it stores this cluster's description.
+ * A load balancer's unit counts only if runbook wrote its configuration, since the machine may run an unrelated web server.
  */
 export async function readServingUnits(
   topology: Topology,
@@ -238,8 +249,8 @@ export async function readServingUnits(
 }
 
 /**
- * True if the machine is none of the playbook's, to which a DNS name or floating IP may have moved.
- * False if it does not report its identity.
+ * A former member's DNS name or floating IP may now point to one of the playbook's current machines. Returns true if the machine
+ * with this identity is not one of them. Returns false if the identity is unknown.
  */
 async function differsFromWantedMachines(
   topology: Topology,

@@ -1,6 +1,6 @@
 /**
- * Maintains the note that makes `status` watch for the old storage after a restore to a new one.
- * The old storage may have images that were pushed after the backup.
+ * After a backup is restored into a new image storage, the old storage may still have images that were pushed after the backup.
+ * This module saves the old storage's name on the hosts, so that `runbook status` keeps checking that storage for such images.
  */
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
@@ -13,7 +13,11 @@ import { readRecordedImageLoss, writeImageLossRecord } from './knownLoss.ts'
 
 const STORAGE_SWITCH_WITHOUT_IMAGES = 'RB1057'
 
-/** Writes the note if a backup was made of another storage than the playbook's, or while the members had such a note. */
+/**
+ * Saves the name of an old image storage on the hosts, in either of two cases:
+ * - The backup was made from a different storage than the playbook uses now.
+ * - When the backup was made, the hosts already remembered an old storage from an earlier restore.
+ */
 export async function recordFormerStorage(
   topology: Topology,
   backedUp: BackupSet['registry'],
@@ -27,7 +31,10 @@ export async function recordFormerStorage(
   await writeImageLossRecord(topology, facts, { loss, formerStorage }, connection, io)
 }
 
-/** Copies the note to the members that lack it, so that it outlasts those that have it. */
+/**
+ * Copies the name of the old image storage to the registry hosts that lack it, so that it survives the loss of the hosts that
+ * have it now.
+ */
 export async function spreadFormerStorageNote(
   topology: Topology,
   facts: Facts,

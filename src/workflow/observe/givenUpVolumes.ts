@@ -27,7 +27,8 @@ export async function warnOfVolumesOnRemovedNodes(
         alive || why === 'rebuilt' ? [] : name,
       )
   if (hosts.length === 0) return []
-  // A recovery's plan does not ask where the volumes lie, and only a manager with a leader can tell.
+  // A recovery's plan has not queried which nodes hold the volumes, so do that now. Only a manager that sees a swarm leader can
+  // answer.
   const manager = getClusterSpec(topology)?.managers.find(host => diagnoseHost(facts, host).seesLeader)
   const queries = isRecovery && manager !== undefined ? [volumeUsageQuery(topology, manager)] : []
   const answers = await readMissingFacts(queries, facts, without, connection)

@@ -11,13 +11,13 @@ import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
 export interface Connection {
   readonly runtime: Runtime
   readonly sessions: Sessions
-  /** Stands in for the playbook's backup store, if the hosts are simulated. */
+  /** With simulated hosts, this store is used instead of the playbook's backup store. */
   readonly backupStore?: Store
-  /** Collects the unanswered queries of a plan's guards. */
+  /** The plan's safety checks append to this list each query that got no answer. */
   readonly unanswered?: UnansweredQuery[]
 }
 
-/** Opens sessions to the hosts. Reads the login secrets, plus those in `dataWithSecretRefs`. */
+/** Opens SSH sessions to the hosts. Loads the secrets needed to log in, and any secret that `dataWithSecretRefs` refers to. */
 export async function openHostSessions(
   { hosts, ssh, without = [] }: Pick<RuntimeOptions, 'hosts' | 'ssh' | 'without'>,
   folder: string,
@@ -31,7 +31,6 @@ export async function openHostSessions(
   return disposable({ runtime, sessions: openSessions(hosts, runtime.connect) })
 }
 
-/** Lets `await using` close the sessions. */
 export function disposable<Opened extends { readonly sessions: Sessions }>(
   opened: Opened,
 ): Opened & AsyncDisposable {
@@ -60,5 +59,8 @@ export async function maskPlaybookSecretsAndListUnmasked(
   return references.filter(reference => mayAsk(reference) || unread.includes(reference))
 }
 
-/** A short TCP connect timeout, which allows for one or two retransmissions of the first packet. Half of it still allows for one. */
+/**
+ * A short TCP connect timeout that leaves time to retransmit the first packet once or twice. An address that has already timed
+ * out gets half of this time, which still allows for one retransmission.
+ */
 export const URGENT_TCP_SECONDS = 2.5

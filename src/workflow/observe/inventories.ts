@@ -1,4 +1,5 @@
-// Finds the inventories of a repository. A command that contacts hosts never chooses one by itself.
+// Finds the inventory files (each holds one environment's hosts and variables) near a playbook. A command that contacts hosts
+// never picks an inventory by itself; the user has to name it.
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
@@ -26,7 +27,10 @@ function lacksHosts(path: string): boolean {
   return /^["']?(runbook|extends)["']?[ \t]*:/m.test(text)
 }
 
-/** Lists the inventories that a playbook without hosts may be meant for: those below its folder, or else below `cwd`. */
+/**
+ * Lists the inventory files that could provide the hosts for a playbook that has none. Searches the playbook's folder first, and
+ * falls back to `cwd`. Subfolders are included.
+ */
 export function listInventoriesFor(file: string, cwd: string): readonly string[] {
   if (!lacksHosts(resolve(cwd, file))) return []
   const listBelow = (root: string): readonly string[] => {
@@ -57,7 +61,10 @@ export function requireInventory(file: string, inventory: string | undefined, cw
   )
 }
 
-/** Returns any inventory with which the playbook's steps can be read, preferring `-i`. The path is relative to the playbook. */
+/**
+ * Returns an inventory file for callers that just read the playbook's steps, so that any inventory will do. The file given with
+ * `-i` is preferred. The path is relative to the playbook.
+ */
 export function findAnyInventory(path: string): string | undefined {
   const [first] = listInventoriesFor(path, workingFolder())
   return getInventory(path) ?? (first && relative(dirname(path), first))
@@ -71,7 +78,8 @@ export function listNeighbours(inventory: string, playbookPath: string): readonl
   const playbookFolder = resolve(dirname(playbookPath))
   const path = resolve(playbookFolder, inventory)
   const folder = dirname(path)
-  // If the folder contains the playbook, skip its sibling folders: they may be other checkouts of the same repository.
+  // If the inventory's folder also contains the playbook, don't search the sibling folders. They may be other checkouts of the
+  // same git repository.
   const holdsPlaybook = `${playbookFolder}/`.startsWith(`${folder}/`)
   const namesakes = holdsPlaybook
     ? []
@@ -88,12 +96,18 @@ export function checkNeighbours(playbookPath: string, inventory: string): readon
   return checkOtherInventories(playbook, inventory, listNeighbours(inventory, playbookPath))
 }
 
-/** Accepts an inventory in place of a second playbook, as after `--from`. It then means this playbook with that inventory. */
+/**
+ * Lets a flag that expects a second playbook, such as `--from`, take an inventory file instead. The file then stands for the
+ * current playbook combined with that inventory.
+ */
 export function allowInventoryAsPlaybook(file: string, playbookPath: string, cwd: string): void {
   if (isInventory(resolve(cwd, file))) rememberOtherEnvironment(resolve(cwd, file), file, playbookPath)
 }
 
-/** Chooses the inventory for the earlier playbook version that `--after` names. Prefers the copy in that version's checkout. */
+/**
+ * `--after` names an earlier version of the playbook, which may need an inventory file too. This picks the inventory at the same
+ * relative path in the earlier version's checkout if it exists, and otherwise the current inventory.
+ */
 export function chooseInventoryOfEarlierVersion(file: string, playbookPath: string, cwd: string): void {
   allowInventoryAsPlaybook(file, playbookPath, cwd)
   const [path, inventory] = [resolve(cwd, file), getInventory(playbookPath)]

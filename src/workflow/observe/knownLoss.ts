@@ -26,12 +26,15 @@ import type { Connection } from './hostSessions.ts'
 import { askTwice } from './askTwice.ts'
 
 export interface KnownImageLoss {
-  /** The loss that the hosts have recorded, or that their state shows now. */
+  /** A loss of registry images. It was either saved on the hosts earlier, or detected just now from their state. */
   readonly loss: ImageLoss | undefined
   readonly facts: Facts
 }
 
-/** Sends the queries that have no answer in `facts` yet, and returns all answers. Skipped hosts are not asked. */
+/**
+ * Sends the queries that have no answer in `facts` yet, and returns the old and new answers together. Queries for `skippedHosts`
+ * are not sent.
+ */
 export async function readMissingFacts(
   queries: readonly FactRef[],
   facts: Facts,
@@ -68,7 +71,10 @@ export async function readKnownImageLoss(
   return { facts, loss: buildDetectedImageLoss(topology, recordedEarlier, signOfWipeNow, connection) }
 }
 
-/** Reads only the hosts' notes, for a caller that has no observation. */
+/**
+ * Reads the loss of images that was saved on the hosts earlier, without looking for signs of a new loss. For callers that have
+ * not queried the hosts yet.
+ */
 export async function readRecordedImageLoss(
   topology: Topology,
   connection: Connection,
@@ -80,7 +86,7 @@ export async function readRecordedImageLoss(
   return { facts, loss: findRecordedImageLoss(topology, facts) }
 }
 
-/** Builds the record of a newly detected loss. If an earlier loss is unresolved, its date is kept. */
+/** Describes a newly detected loss of images. If an earlier loss is still unresolved, the earlier date is kept. */
 export function buildDetectedImageLoss(
   topology: Topology,
   { loss, facts }: KnownImageLoss,
@@ -93,8 +99,8 @@ export function buildDetectedImageLoss(
 }
 
 /**
- * Records an image loss on the hosts before a run, since the run may push the test images again and so hide the loss.
- * Clears the record instead if the playbook accepts the loss.
+ * Saves on the hosts that registry images were lost. This must happen before a run, which may push runbook's test images again
+ * and so hide the evidence. If the playbook accepts the loss, the saved loss is cleared instead.
  */
 export async function recordImageLossBeforeRun(
   topology: Topology,
@@ -112,13 +118,16 @@ export async function recordImageLossBeforeRun(
     )
 }
 
-/** True if a run has nothing to add to the hosts' newest note. Some hosts may still lack a copy of it. */
+/** True if at least one host has already saved this loss of images, and the saved loss need not be changed or cleared. */
 export function isImageLossRecordedOnSomeHost(topology: Topology, { loss, facts }: KnownImageLoss): boolean {
   const noted = findRecordedImageLoss(topology, facts)
   return !acceptsLostImages(topology) && canonicalJson(noted ?? null) === canonicalJson(loss ?? null)
 }
 
-/** Notes a loss like `recordImageLossBeforeRun`, unless another run has changed the notes while this one waited for the lock. */
+/**
+ * Saves a loss of images like `recordImageLossBeforeRun`. Does nothing if another run has updated the hosts' file about lost
+ * images while this run was waiting for the lock.
+ */
 export async function recordImageLossUnlessOutdated(
   topology: Topology,
   known: KnownImageLoss,
@@ -136,8 +145,9 @@ export async function recordImageLossUnlessOutdated(
 }
 
 /**
- * Writes a loss, or its resolution, to the registry's hosts that have answered and whose note is outdated.
- * @param content its `formerStorage` replaces the one in the notes, if given
+ * Updates the file in which the registry's hosts remember a loss of images. An undefined `loss` means that the loss is over.
+ * Skips hosts that did not answer, and hosts whose file is up to date.
+ * @param content the new contents. If `formerStorage` is omitted, the file keeps its current value.
  */
 export async function writeImageLossRecord(
   topology: Topology,

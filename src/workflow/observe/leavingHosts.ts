@@ -1,5 +1,6 @@
 /**
- * A node that was removed from `hosts` can still be told to leave the swarm, since the hosts' record has its address and login.
+ * A node that was removed from the playbook's `hosts` can still be told to leave the swarm. Its address and login are in the
+ * cluster description that the other hosts store.
  */
 import type { Io } from '../../adapters/terminal/io.ts'
 import { hasSameAddress, NODE_ROLES } from '../../diagnosis/machines.ts'
@@ -19,7 +20,10 @@ import { disconnectAfter } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 
-/** Finds the machines of live nodes that a plan removes and that are not in the playbook. Each must confirm its node id. */
+/**
+ * Finds the running swarm nodes that the plan removes and that are no longer in the playbook. Logs in to each machine's last
+ * known address, and returns the machine only if it reports the expected node id.
+ */
 export async function findLeavingMachines(
   playbook: ValidPlaybook,
   observation: Observation,
@@ -37,7 +41,10 @@ export async function findLeavingMachines(
   return (await Promise.all(looks)).filter(machine => machine !== undefined)
 }
 
-/** Finds among `machines` those of the live nodes that a plan removes, unless the playbook has their name or address. */
+/**
+ * For each running swarm node that the plan removes, finds the entry in `machines` with the node's name. Skips nodes whose name
+ * or address is still in the playbook.
+ */
 export function matchMachinesToLeavingNodes(topology: Topology, facts: Facts, machines: readonly Machine[]) {
   const hosts = Object.values(topology.hosts)
   return findNodesToRemove(topology, facts).flatMap(({ id, name, alive }) => {
@@ -67,8 +74,8 @@ export function withLeavingMachines(topology: Topology, machines: readonly Machi
 }
 
 /**
- * Lists the machines outside the playbook that an earlier plan tells to leave the swarm.
- * That plan may be forged, so it can only select a login that the playbook defines, and never one that sends a password.
+ * Lists the machines that a previously saved plan tells to leave the swarm, and that are not in the playbook. A saved plan could
+ * be forged, so a machine is accepted only if its login is defined in the playbook and sends no password.
  */
 export function listLeavingMachinesOfPlan(topology: Topology, { hosts, steps }: Plan): readonly Machine[] {
   const leaveSteps = steps.filter(({ kind }) => kind === 'ucp.leave' || kind === 'swarm.leave')

@@ -45,7 +45,7 @@ import { moveSingleSteps } from '../../steps/once.ts'
 import { leaveInputOpen } from '../../playbook/inputs.ts'
 import { askForInputs } from './askForInputs.ts'
 
-/** The backups that a restore or a repair has chosen in place of the playbook's own. */
+/** Overrides which backup a restore or a repair uses, and where it reads the backups from. */
 export interface BackupChoice {
   /** The backup that a repair restores instead of the best one. Set if `--restore` names exactly one backup. */
   readonly namedBackup?: string | undefined
@@ -71,30 +71,41 @@ export interface ValidPlaybook extends PlaybookSource {
   /** The excluded hosts that the operator has declared lost. Nothing is known of the other excluded hosts. */
   readonly declaredLost?: readonly HostName[]
   /**
-   * The candidates if a selection needs a manager but includes none. All but the first are in `without` until `readHosts` picks.
+   * The managers to choose from when `--only` selects no manager but the run needs one. All except the first are excluded (listed
+   * in `without`) until `readHosts` has found a manager that sees a leader.
    */
   readonly spareManagers?: readonly HostName[]
   /** The warnings and notes that `validate` reports, except those about certificates. */
   readonly findings?: readonly Finding[]
-  /** True if the playbook sets `ssh.connectTimeoutSeconds`. The topology cannot show this, because it fills in the default. */
+  /**
+   * True if the playbook sets `ssh.connectTimeoutSeconds` explicitly. `topology` cannot tell, because it has the default filled
+   * in.
+   */
   readonly hasOwnConnectTimeout?: boolean
-  /** The playbook as written, the sections that are recorded on the hosts, and a function that builds a topology from a record. */
+  /**
+   * Used to compare the playbook with the cluster description that the hosts store. `written` is the playbook as written, and
+   * `sections` is the part of it that an apply stores on the hosts. `resolveWith` resolves the playbook with other sections
+   * swapped in.
+   */
   readonly cluster?: {
     readonly written: Playbook
     readonly sections: ClusterSections
     readonly resolveWith: (sections: ClusterSections, storage?: object) => Promise<Topology | undefined>
   }
   /**
-   * Set once `chooseBaseline` has changed the topology to describe the running cluster. `edit` is the playbook's unapplied edit.
+   * Set once `chooseBaseline` has removed unapplied edits from `topology`, so that it describes the running cluster. `edit`
+   * describes how the playbook differs from that cluster.
    */
   readonly baseline?: {
     readonly edit?: Edit
-    /** The edited keys that remain in the topology, because their values can only be taken from the playbook. */
+    /**
+     * Edited playbook keys whose edit could not be removed from `topology`, because only the playbook can provide their values.
+     */
     readonly unavoidableEditKeys?: readonly string[]
-    /** True if a repair would roll out a part of the unapplied edit to healthy members. */
+    /** True if a repair could not avoid rolling out some of the playbook's unapplied edits to healthy cluster members. */
     readonly isEntangled?: boolean
   }
-  /** Resolves secrets in a simulation whose made-up values must stay the same for later commands, as in a sandbox. */
+  /** Provides made-up secrets for simulated hosts. Set when the values must stay the same across commands, as in a sandbox. */
   readonly secret?: (reference: string) => string
   /** Adds to each finding its file, line and column in the playbook. */
   readonly place: (findings: readonly Finding[]) => readonly PlacedFinding[]
@@ -162,7 +173,8 @@ async function load(
     checked = await check()
   }
   const blanks = needsNoVariables ? listBlankAssignments(checked) : []
-  // Skip the rules, because they would be checked against the blank values.
+  // If required variables were filled with blanks, load the playbook again without the validation rules, which would otherwise be
+  // checked against the blanks.
   const loaded =
     blanks.length > 0
       ? loadPlaybook(source, () => [], [...set, ...blanks], toleratesRisks, inventory)
@@ -271,7 +283,10 @@ async function load(
   return { ...common, topology: selected, without: allExcluded, spareManagers }
 }
 
-/** Lists blank assignments for variables and inputs without a value. Diagnostics lack key paths, so names come from messages. */
+/**
+ * Returns `--set` assignments that give a blank value to each variable and input that has no value. The variable names are parsed
+ * from the error messages, because diagnostics don't say which key they are about.
+ */
 function listBlankAssignments({ diagnostics, missingInputs = [] }: LoadedPlaybook): readonly string[] {
   const missing = diagnostics.filter(diagnostic => means(diagnostic, 'valueMissing'))
   const names = missing.flatMap(({ message }) => /^'(\w+)' has no value/.exec(message)?.[1] ?? [])
@@ -284,7 +299,10 @@ function withBackupFolder(topology: Topology | undefined, backupFolder?: string)
   return { backup: { ...topology.backup, store: { directory: backupFolder, ...(age && { age }) } } }
 }
 
-/** Returns the playbook to store in a backup: the file in UTF-8, or the merged text if it needs a base or an inventory. */
+/**
+ * Returns the copy of the playbook that goes into a backup. Normally that is the playbook file, as UTF-8. If the playbook extends
+ * another playbook or uses an inventory file, it is the merged YAML text.
+ */
 function describeCopyForBackups(
   path: string,
   { source, bases = [], written, topology }: LoadedPlaybook,

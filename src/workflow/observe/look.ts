@@ -13,16 +13,16 @@ type Planners = Pick<ReadOptions, 'alsoNeeded' | 'excludedHostsHelp'> & {
   readonly purpose: Purpose
 }
 
-/** How a plan gets its facts from the hosts. */
+/** A way to query the hosts and build a plan from their answers, over either new or existing SSH connections. */
 export interface Look {
   readonly playbook: ValidPlaybook
-  /** True if the caller has already chosen the version of the playbook toward which to plan. */
+  /** True if the caller has already dealt with the playbook's unapplied edits, so that `playbook` is planned as it is. */
   readonly isOfBaseline?: true
   readonly io: Io
   readonly read: (playbook: ValidPlaybook, planners: Planners) => Promise<Planned>
 }
 
-/** Connects to the hosts anew. The caller closes the sessions of the plan. */
+/** Queries the hosts over new SSH connections. The caller must close the sessions that are returned with the plan. */
 export function lookAtHosts(
   playbook: ValidPlaybook,
   access: 'look' | 'change',
@@ -37,7 +37,7 @@ export function lookAtHosts(
   return { playbook, io, read }
 }
 
-/** Uses a connection that is open. With `earlier`, only the queries that this observation lacks are sent. */
+/** Queries the hosts over existing SSH connections. Queries that were already sent for `earlier` are not sent again. */
 export function lookOnConnection(
   playbook: ValidPlaybook,
   connection: Connection & { readonly hostKeys?: PinnedHostKeys },

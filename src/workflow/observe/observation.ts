@@ -22,7 +22,7 @@ import type { KnownImageLoss } from './knownLoss.ts'
 import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
 import { askAfterFirstRound, repeatFailedQueries } from './askTwice.ts'
 
-/** A plan together with the facts that it was compiled from. */
+/** A plan together with the hosts' answers (facts) that it was built from. */
 export interface Observation {
   readonly plan: Plan
   readonly facts: Facts
@@ -32,37 +32,49 @@ export interface Observation {
   readonly findings: readonly Finding[]
   /** The answers to `Product.listFindingQueries`. */
   readonly findingFacts?: Facts
-  /** The command's own advice for the warning that hosts are left out. */
+  /** Replaces the default help text of the warning that says which hosts the plan skips. */
   readonly excludedHostsHelp?: string | undefined
-  /** The hosts that are left out, and that the plan removes from the cluster. */
+  /** The skipped hosts that the plan also removes from the cluster, because they were declared lost. */
   readonly givenUp?: readonly HostName[]
   /** The state of the hosts' locks at the time of the first query. */
   readonly before?: LeaseSnapshot
-  /** Results of the first round, which includes the queries that were sent along for the caller. */
+  /** The answers to the first batch of queries, including the extra queries that the caller passed as `prefetch`. */
   readonly firstRound?: Observed | undefined
-  /** The data that is missing on the hosts, if the backup store has it or could not be read. */
+  /**
+   * Reports of data that is missing on the hosts. Data is reported if a backup has it, or if the backup store could not be read.
+   */
   readonly losses?: readonly DataLossReport[]
   readonly knownLoss?: KnownImageLoss
-  /** The hosts' record of the cluster. The guards reuse it when they run again under the lock. */
+  /**
+   * The cluster description that the hosts store. It is kept here so that the safety checks can reuse it when they are repeated
+   * after the hosts are locked.
+   */
   readonly record?: ClusterRecord | undefined
 }
 
 /**
- * Limit on the rounds of querying hosts and recompiling the plan. A plan that needs more rounds indicates a bug. A long chain is:
- * which manager answers, where a volume lies, what that host has, and the goals of the steps.
+ * The answers to one batch of queries can lead to further queries. This limits the number of batches; a plan that needs more
+ * indicates a bug. A long chain of queries is, for example:
+ * 1. Which manager answers?
+ * 2. Which node holds a volume?
+ * 3. What does that node have?
+ * 4. Which steps are already done?
  */
 const MAX_ROUNDS = 6
 
 interface ObserveOptions {
   /** Hosts that are not asked. */
   readonly without?: readonly HostName[] | undefined
-  /** Further queries for the first round. The plan does not see their answers. */
+  /** Extra queries to send with the first batch. Their answers are for the caller, and do not affect the plan. */
   readonly prefetch?: readonly FactRef[] | undefined
   /** An earlier observation of the same hosts. Its queries are not sent again. */
   readonly earlier?: Observation | undefined
 }
 
-/** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
+/**
+ * Queries the hosts and builds the plan. The answers may raise further queries, so this repeats until the plan needs nothing
+ * more.
+ */
 export async function observeHosts(
   topology: Topology,
   playbook: Digest,
@@ -119,8 +131,8 @@ export async function observeHosts(
       ...facts,
       ...[...(earlier?.facts ?? []), ...observed.facts].filter(([key]) => asked.has(key)),
     ])
-    // A query may need an argument from an excluded host.
-    // The query then stays unanswered, but that host does not count as unreachable.
+    // A query may take an argument from a host that the user has excluded, and then fails as if that host were unreachable. The
+    // query stays unanswered, but don't report the excluded host as unreachable.
     for (const [host, error] of observed.unreachable)
       if (!without.includes(host)) unreachable.set(host, error)
   }
@@ -128,8 +140,8 @@ export async function observeHosts(
 }
 
 /**
- * Lists the findings' queries that depend on no earlier answer.
- * Skips hosts that the plan does not query, since they may be unreachable.
+ * Lists the queries that are needed just for warnings and errors, and that can go into the first batch because they depend on no
+ * other answer. Skips hosts that the plan itself does not query, since they may be unreachable.
  */
 function listExpectedFindingQueries(
   topology: Topology,
@@ -154,7 +166,9 @@ export function compilePlanOffline(
   return { ...planned, unreachable: new Map(), findings: collectFindings(topology, products) }
 }
 
-/** Compiles the plan for empty hosts and lists its queries, without looking for findings. */
+/**
+ * Builds the plan as if nothing were installed on the hosts, and lists the plan's queries. Does not check for errors or warnings.
+ */
 export function planForEmptyHosts(
   topology: Topology,
   playbook: Digest,
@@ -175,10 +189,10 @@ export function planForEmptyHosts(
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }
 
-/** The state of data that is missing on the hosts, with the finding that reports it. */
+/** Describes data that is missing on the hosts. `finding` is the error or warning that is shown to the user. */
 export interface DataLossReport {
   readonly finding: Finding
   readonly data: DataState
-  /** The backup set that has the data. */
+  /** The backup from which the missing data can be restored. */
   readonly source?: BackupSummary
 }

@@ -16,7 +16,9 @@ import { mapStackAndServiceNamesToSelections, resolveStackTerm, selectStacks } f
 export interface OnlySelection {
   readonly only: SelectedScope
   readonly out: readonly HostName[]
-  /** The unselected managers, if the run needs any one of them. All but the first are in `out`. */
+  /**
+   * The managers to choose from when `--only` selects no manager but the run needs one. All except the first are also in `out`.
+   */
   readonly spareManagers?: readonly HostName[]
 }
 
@@ -181,7 +183,7 @@ async function findSupportingHosts(
     listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => goingDown.has(host))
   const productsAtRisk = goingDown.size === 0 ? [] : products.filter(product => product.wanted(topology))
   const quorums = productsAtRisk.flatMap(product => product.quorums(topology, new Map())).filter(losesMember)
-  // A manager moves the stacks' tasks off a node that goes down.
+  // If the steps may take a node down, a manager is needed to move the stacks' tasks off that node.
   const managers = goingDown.size > 0 && topology.stacks ? (topology.swarm ?? topology.ucp)?.managers : []
   // Also include the hosts that have to be queried in order to plan the selected steps.
   const queried = expansion.undecided.map(({ asked }) => asked)

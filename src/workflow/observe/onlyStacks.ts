@@ -1,4 +1,5 @@
-// The terms of `--only` that name stacks: `shop`, its service `shop_web`, or its kept release `shop@7`.
+// Handles the values of `--only` that refer to stacks: a stack (`shop`), one of its services (`shop_web`), or an earlier release
+// of the stack (`shop@7`).
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -17,7 +18,10 @@ export function mapStackAndServiceNamesToSelections(topology: Topology): Readonl
   return new Map<string, StackSelection>([...singleServices, ...wholeStacks])
 }
 
-/** Resolves a term such as `shop@7`. The prefix `stack:` is for a name that a host, role or step has too. */
+/**
+ * Resolves a value of `--only` such as `shop@7`. If a host, role or step has the same name as the stack, the user can write
+ * `stack:shop`.
+ */
 export function resolveStackTerm(term: string, topology: Topology): StackSelection | undefined {
   const [, name = '', release] = /^(?:stack:)?(.*?)(?:@([1-9]\d*|previous))?$/.exec(term) ?? []
   const selection = mapStackAndServiceNamesToSelections(topology).get(name)
@@ -31,7 +35,10 @@ export function resolveStackTerm(term: string, topology: Topology): StackSelecti
   return { ...selection, release: release === 'previous' ? release : Number(release) }
 }
 
-/** Selects stacks, and the managers that can deploy them. @param allowedHosts the hosts that the other terms leave */
+/**
+ * Returns the stacks that `--only` selects, and the managers that can deploy them.
+ * @param allowedHosts the hosts that the rest of `--only` and `--limit` allow
+ */
 export function selectStacks(
   terms: readonly StackSelection[],
   allowedHosts: readonly HostName[],

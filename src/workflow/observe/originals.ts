@@ -1,4 +1,5 @@
-// An environment inherits the test clients of its base's stacks. Unless they are redirected, its `status` would test production.
+// A stack can have a `client` check, which sends a test request to a URL. A staging playbook that extends the production playbook
+// inherits these checks. Unless they are redirected, `runbook status` for staging would send its requests to production.
 import { dirname, relative, resolve } from 'node:path'
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { loadPlaybook } from '../../playbook/read.ts'
@@ -9,7 +10,8 @@ import { listRunnablePlaybooksBasedOn, listBasesOfPlaybook } from './environment
 import { listNeighbours } from './inventories.ts'
 
 /**
- * Returns a function that points a playbook's test clients away from the clusters it derives from, and the warnings about that.
+ * Returns a function that rewrites the stacks' inherited `client` checks, so that they no longer send requests to the cluster
+ * they were written for. Also returns warnings about the rewritten checks.
  */
 export function redirectClientsOfEnvironment(path: string, topology: Topology, set: readonly string[]) {
   const originals = listOriginals(path, topology, set)
@@ -21,7 +23,10 @@ export function redirectClientsOfEnvironment(path: string, topology: Topology, s
   }
 }
 
-/** Lists the other clusters whose playbooks this one extends. For a declared copy, the other environments of its base count too. */
+/**
+ * Lists the other clusters whose playbooks this playbook extends. If this playbook declares itself a `copy`, the other
+ * environments with the same base playbook are listed too.
+ */
 function listOriginals(path: string, topology: Topology, set: readonly string[]): readonly Topology[] {
   const bases = listBasesOfPlaybook(path)
   const siblings = topology.copy ? listSiblings(path, bases) : []

@@ -45,7 +45,10 @@ export async function promptOperator(
   return { by, answer: await ask(`${question} (${choices.join(' / ')}) `, choices.join(' or '), parse) }
 }
 
-/** Returns false if the work was not done. */
+/**
+ * Asks the operator whether a manual task is done, and then prompts for each expected piece of evidence. Returns false if the
+ * task is not done.
+ */
 async function askForEvidence(
   question: string,
   expected: ExpectedEvidence,

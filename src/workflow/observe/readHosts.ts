@@ -45,7 +45,8 @@ import { tolerateRisk, withRisksThatBlock } from '../../findings/finding.ts'
 
 export interface HostsRead extends AsyncDisposable {
   /**
-   * The playbook from which the plan was made. Its topology also has the members that still run on machines outside the playbook.
+   * The playbook that the plan was made from. Its `topology` also lists cluster members that are still running although their
+   * machines were removed from the playbook.
    */
   readonly plannedFrom: ValidPlaybook
   readonly runtime: Runtime
@@ -55,7 +56,7 @@ export interface HostsRead extends AsyncDisposable {
   readonly hostKeys: PinnedHostKeys
 }
 
-/** The purpose of a plan: its command, or 'start' for the plan with which `apply` starts a stopped cluster. */
+/** The command that a plan is made for. 'start' is the preliminary plan with which `runbook apply` starts a stopped cluster. */
 export type Purpose =
   | 'apply'
   | 'converge'
@@ -68,12 +69,13 @@ export type Purpose =
   | 'reset'
   | 'migrate'
 
-/** Plans that would succeed on emptied hosts, so that nobody would notice the loss. */
+/** Kinds of plans that would succeed on hosts whose data was wiped. Without an extra check, nobody would notice the data loss. */
 const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'converge', 'recover', 'collect', 'backup']
 
 /**
- * The kinds of work that each purpose may involve.
- * A recipe has already dropped the findings that concern only other kinds of recovery.
+ * Commands that work on a running cluster turn errors about a risk into warnings, unless the command's own work would cause the
+ * harm. This table lists the operations that each kind of plan may perform. `recover` can list every kind of recovery, because
+ * the chosen recovery procedure has already dropped the errors that concern other kinds only.
  */
 const WORK_OF_PURPOSE: { readonly [purpose in Purpose]?: readonly BlockedCommand[] } = {
   converge: ['recover', 'rebuild'],
@@ -88,9 +90,9 @@ export interface ReadOptions {
   /** Default: 'apply'. */
   readonly purpose?: Purpose
   readonly pins?: PinnedHostKeys | undefined
-  /** Data with further secret references to load. */
+  /** Any value. The secrets that it refers to are loaded along with the plan's secrets. */
   readonly alsoNeeded?: unknown
-  /** Queries to send along with the plan's. Their answers are in `observation.firstRound`. */
+  /** Extra queries to send with the plan's first batch of queries. Their answers are in `observation.firstRound`. */
   readonly prefetch?: readonly FactRef[]
   readonly excludedHostsHelp?: Observation['excludedHostsHelp']
   /**
@@ -121,7 +123,7 @@ export async function readHosts(
   const queries = offlineObservation.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
   const steps = access === 'change' ? offlineObservation.plan.steps : []
   const secretReferences = listSecretReferences([hosts, offlineObservation.refs, queries, steps, alsoNeeded])
-  // The unlock key is read on demand, since only the hosts' answers show whether a step needs it.
+  // The swarm's unlock key is read lazily, since we can't tell whether a step needs it until the hosts have been queried.
   const unlockKey = access === 'change' && getClusterSpec(topology)?.unlockKey
   const secretsReadOnDemand = unlockKey ? [unlockKey.secret] : []
   const secret = await fetchAndMaskSecrets(secretReferences, { env: io.env, folder }, secretsReadOnDemand)
@@ -199,7 +201,10 @@ async function findManagerWithLeader(managers: readonly HostName[], options: Run
   return undefined
 }
 
-/** Drops the steps of excluded hosts, and adds the findings that depend on the whole plan. */
+/**
+ * Removes the steps of excluded hosts from a plan. Then runs the safety checks that need the whole plan, such as for lost quorum
+ * or lost data, and adds their errors and warnings.
+ */
 export async function guardPlan(
   observation: Observation,
   playbook: ValidPlaybook,
@@ -219,12 +224,14 @@ export async function guardPlan(
   const safe = addSafetyFindings({ ...observation, givenUp }, without, topology, isApplyOrConverge)
   const skipped = [...without, ...observation.unreachable.keys()]
   const hasAllProducts = topology.only?.products === undefined
-  // Skip the check for a migration, whose topology merges two playbooks, and for a start, which is followed by another plan.
+  // Check for lost registry images, except in a migration, which mixes two playbooks, and in a plan that just starts a stopped
+  // cluster, since the next plan does the check.
   const knownLoss =
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
       : await readKnownImageLoss(topology, observation.facts, skipped, connection)
-  // Without a record of what was applied, a repair has only the playbook to go by, and would carry out its edits.
+  // If the hosts have not stored what was last applied, a repair can only follow the playbook, including its unapplied edits. So,
+  // as in `runbook apply`, a warning about a problem that the plan would create becomes an error.
   const recordCopies = getRecordOfLastApplyByHost(playbook, observation)
   const lacksRecord = recordCopies.size > 0 && !findAgreedRecord(recordCopies)
   const record = observation.record ?? findAgreedRecord(recordCopies)

@@ -7,8 +7,8 @@ import type { Observation } from './observation.ts'
 import { getEffects, isRemoval } from '../../products/stepEffects.ts'
 
 /**
- * Warns about members that a recovery drops and that are no longer in the playbook.
- * The recipe cannot name them, since only the hosts' record has them.
+ * Warns about managers and DTR replicas that a recovery drops from the cluster, and that were already removed from the playbook.
+ * The recovery procedure cannot warn about them itself, since they appear only in the cluster description that the hosts store.
  */
 export function warnOfReplacedMembers(playbook: ValidPlaybook, observation: Observation): readonly Finding[] {
   const { plan, facts } = observation

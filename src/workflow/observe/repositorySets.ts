@@ -24,7 +24,7 @@ import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 
 export type RepositoryListing =
-  /** `hasData` is true if the repository has any snapshot of the cluster. */
+  /** The restic repository was read. `hasData` is true if it has any snapshot of this cluster. */
   | {
       readonly is: 'read'
       readonly host: HostName
@@ -42,7 +42,7 @@ type Playbook = Pick<ValidPlaybook, 'topology' | 'folder' | 'without'>
 const LIST_TIMEOUT_MS = 60_000
 const MAX_ASKED_HOSTS = 2
 
-/** Lists the sets of the playbook's cluster. Changes neither a host nor the repository. */
+/** Lists this cluster's backups in the restic repository, without changing the hosts or the repository. */
 export async function listRepositorySets(
   playbook: Playbook,
   restic: ResticSpec,
@@ -76,7 +76,10 @@ export async function listRepositorySets(
   return listing
 }
 
-/** Hosts with data are asked first, since they must be able to reach the repository, and get its password anyway. */
+/**
+ * Orders the hosts for reading the restic repository. Hosts with data to back up come first, since they must be able to reach the
+ * repository, and receive its password anyway.
+ */
 function listHostsWithDataFirst(topology: Topology): readonly HostName[] {
   const { workers = [], managers = [] } = getClusterSpec(topology) ?? {}
   const withImages = topology.dtr?.replicas.map(({ host }) => host) ?? topology.registry?.hosts ?? []
@@ -120,7 +123,7 @@ async function askHost(
   }
 }
 
-/** Returns the time of the cluster's newest complete set in the store, or undefined if it has none. */
+/** Returns the time of this cluster's newest complete backup in the backup store, or undefined if there is no such backup. */
 export function findNewestStoredMs(
   topology: Topology,
   newestFirst: readonly BackupSummary[],
@@ -132,8 +135,10 @@ export function findNewestStoredMs(
 }
 
 /**
- * True if the store probably lacks backups that the repository has: it has none of this cluster, its newest is incomplete, or it
- * is a local folder whose newest is overdue, as when another controller makes the backups.
+ * True if the restic repository probably has backups that the backup store lacks. We assume so in three cases:
+ * - The store has no complete backup of this cluster.
+ * - The newest backup in the store is incomplete.
+ * - The store is a local folder, and its newest backup is overdue. This happens when another machine makes the backups.
  */
 export function mayStoreLackSets(
   topology: Topology,
@@ -151,8 +156,8 @@ export function mayStoreLackSets(
 }
 
 /**
- * Lists the repository's backups that a restore may prefer to the store's, unless they were found damaged.
- * Backups older than the store's best are skipped, since the store may have pruned them.
+ * Lists the backups in the restic repository that the backup store lacks and that a restore might prefer. Skips backups that are
+ * known to be damaged. Also skips backups older than the store's best backup, since they may have been pruned from the store.
  */
 function listUnfetchedSets(
   topology: Topology,
@@ -173,7 +178,8 @@ function listUnfetchedSets(
 }
 
 /**
- * Lists the backups to fetch into the store before a restore, oldest first. Their contents may show that more are needed.
+ * Lists the backups to copy from the restic repository into the backup store before a restore, oldest first. Once they are
+ * copied, calling this again may return more.
  * @param named the backup that the user has asked for
  */
 export function listSetsToFetch(
@@ -188,7 +194,8 @@ export function listSetsToFetch(
   const unfetched = listUnfetchedSets(topology, listing, complete)
   const ofStore = complete.flatMap(({ set }) => (set?.cluster === topology.name ? tagCluster(set) : []))
   const clusters = new Set([...ofStore, ...sets.map(({ cluster }) => cluster)])
-  // If no takeover was recorded, a cluster's first backup shows whether and when it replaced another cluster.
+  // If the backups come from several clusters, one cluster may have replaced another after a restore. When the repository has no
+  // entry about that, fetch each cluster's first backup, which shows whether and when it happened.
   const mayShowTakeover = (saved: SavedSet): boolean =>
     takeovers.length === 0 && clusters.size > 1 && saved === sets.find(one => one.cluster === saved.cluster)
   return sets
@@ -196,7 +203,10 @@ export function listSetsToFetch(
     .filter(({ name }) => !complete.some(one => one.name === name))
 }
 
-/** Describes the backups that the repository has, or may have, and the store lacks. Returns undefined if there are none. */
+/**
+ * Describes the backups that exist, or may exist, in the restic repository but not in the backup store. Returns undefined if
+ * there are none.
+ */
 export function explainUnfetchedSets(
   topology: Topology,
   listing: RepositoryListing,

@@ -46,7 +46,10 @@ import type { Observation, DataLossReport } from './observation.ts'
 import { chooseRestore, withSwarmOf } from '../../diagnosis/chooseRestore.ts'
 import { isAboutDeadMembers, areOldMembersDown } from '../../products/registry/newMembers.ts'
 
-/** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
+/**
+ * Detects that the plan would install an empty cluster or registry although a backup has its data. Returns a report that advises
+ * restoring that backup.
+ */
 async function findLossThatPlanWouldHide(
   playbook: ValidPlaybook,
   observation: Observation,
@@ -81,8 +84,8 @@ async function findLossThatPlanWouldHide(
 }
 
 /**
- * If hosts that may have the data were not queried, the plan is still refused,
- * but the message neither claims a loss nor advises a restore.
+ * Some hosts that may still have the data were not queried, so we don't know that it is lost. In that case the plan is still
+ * refused, but this rewords the error so that it neither claims a loss nor advises a restore.
  */
 function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly HostName[]): DataLossReport {
   if (unasked.length === 0 || report.data.is === 'intact') return report
@@ -93,8 +96,9 @@ function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly
 }
 
 /**
- * A damaged backup, or one of a replaced cluster, proves that data is lost, so `apply` must not start empty.
- * It cannot simply be restored, though, so the advice becomes a manual task.
+ * The only backup with the lost data may be damaged, or may come from a cluster that a restore had already replaced. Such a
+ * backup still proves that data was lost, so `runbook apply` must not install an empty cluster. But it cannot be restored
+ * automatically, so this replaces the advice to restore it with manual instructions.
  */
 export function adviseToMendBackupFirstIfDamaged(
   lossReport: DataLossReport,
@@ -119,7 +123,9 @@ export function adviseToMendBackupFirstIfDamaged(
   return leaveToPerson(CLUSTER_REPLACED, help)
 }
 
-/** Puts the findings about losses first. They replace findings that report the same loss without naming a backup. */
+/**
+ * Puts the errors and warnings about lost data first. They replace any entry that reports the same loss without naming a backup.
+ */
 export function withLossFindingsFirst<F extends { readonly code: string; readonly message: string }>(
   findings: readonly F[],
   losses: readonly F[],
@@ -164,8 +170,8 @@ export async function addLostDataFinding(
 type Listing = readonly BackupSummary[] | { readonly unreadable: string }
 
 /**
- * Lists the backups from which a restore chooses.
- * If an unreadable backup may be the newest, the whole listing counts as unreadable, unless the user has named another backup.
+ * Lists the backups that a restore can choose from. An unreadable backup might be the newest backup. In that case the whole store
+ * is reported as unreadable, unless the user has named another backup to restore.
  */
 export async function listBackupsToChooseFrom(
   playbook: ValidPlaybook,
@@ -241,8 +247,8 @@ function reportLossAndItsBackup(
   }
   const choice = chooseRestore(topology, backupSets, { loss })
   if (choice === undefined) return undefined
-  // Check the newest swarm backup even if its host is no longer a manager.
-  // The advice is then to make that host a manager again, as for a sound backup.
+  // Check the backup with the newest swarm state, even if the host that made it is no longer a manager in the playbook. The user
+  // is then advised to make that host a manager again, just as for a backup that has no flaws.
   const newest = { ...choice.source, set: withSwarmOf(choice.newestSwarm, choice.source.set) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = checkBackupIsRestorable(topology, newest.set, facts)
@@ -255,15 +261,16 @@ function reportLossAndItsBackup(
   const lossReport = asIntactIfAccepted(
     adviseToMendBackupFirstIfDamaged({ data, source: newest, finding: report }, file),
   )
-  // Only warn: `apply` starts no member on a storage without the old members' marker files,
-  // and a replica of the storage has them.
+  // The old registry hosts are down, and nobody has seen that their storage is empty. A warning is enough: `runbook apply` starts
+  // a new registry host only on a storage that has the old hosts' marker files, as a replica of the old storage does.
   if (isStorageEmptied === false && areOldMembersDown(topology, facts))
     return { ...lossReport, finding: { ...lossReport.finding, severity: 'warning' } }
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
   if (loss.part === 'dtr' || !isUninstalled || !wasClusterResetSinceBackup(topology, facts, newest.name))
     return lossReport
-  // A reset does not touch the storage, so it does not explain an empty one.
-  // `apply` then continues, but `status` advises the restore.
+  // The user has run `runbook reset` since the backup, so an empty cluster is expected, and `runbook apply` continues with a
+  // warning. A reset does not touch the image storage, though. If that storage is empty too, `runbook status` still advises a
+  // restore.
   const finding = warnOfInstallAfterReset(loss, newest.name)
   return loss.isStorageEmptied ? { ...lossReport, finding } : { finding, data: INTACT }
 }

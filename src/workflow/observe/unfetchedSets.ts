@@ -25,7 +25,10 @@ const NEWER_SETS_HELP =
 const ABSENT_HELP =
   'that is right for a first installation. After a loss, do not apply: run `runbook repair FILE` once the hosts reach the repository'
 
-/** Warns if the hosts lack data, and only the restic repository can tell whether that is a loss. It may be a first installation. */
+/**
+ * Hosts without data may mean a first installation, or a data loss. This adds a warning if the answer depends on backups in the
+ * restic repository that have not been copied into the backup store yet.
+ */
 export async function addUnfetchedSets(
   playbook: ValidPlaybook,
   observation: Observation,

@@ -5,7 +5,7 @@ import { formatHostRanges } from '../../views/hostRanges.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 
-/** Adds the warning that the plan of `apply` could not see the cluster, if that is so. */
+/** If the hosts gave no usable answers about the cluster's state, adds a warning about that to the plan of `runbook apply`. */
 export function warnOfUnseenCluster(
   observation: Observation,
   { topology, without }: ValidPlaybook,
@@ -20,7 +20,8 @@ export function warnOfUnseenCluster(
   const names = parts.map(({ name }) => name).join(' and ')
   const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${firstQuery.fact} on ${firstQuery.host}, ${reason}`
   const help = `look at the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan the rest with --without ${firstQuery.host}` : ''}`
-  // No command suggests running such a plan. If a script runs it anyway, the guards refuse it under the lock.
+  // The warning about the unknown cluster state replaces the reports of individual failed queries. No command suggests running
+  // such a plan. If a script runs it anyway, the safety checks refuse it once the hosts are locked.
   const others = observation.findings.filter(finding => !means(finding, 'queryFailed'))
   return { ...observation, findings: [createFinding('RB1148', [], message, help), ...others] }
 }

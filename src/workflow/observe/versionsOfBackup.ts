@@ -11,7 +11,10 @@ import { listBackups } from './restorable.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 
-/** If UCP or DTR is gone together with the hosts' record, reads its version from the backup. */
+/**
+ * If UCP or DTR is gone, and so is the cluster description that the hosts store, only a backup can tell which version was
+ * running. Returns the versions from that backup.
+ */
 export async function readVersionsOfLostProducts(
   playbook: ValidPlaybook,
   facts: Facts,
