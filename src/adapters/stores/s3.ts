@@ -1,3 +1,4 @@
+import { countDeadBuffers } from '../../hosts/deadBuffers.ts'
 import { type ByteReader, countBytes, createReader } from '../../run/bytes.ts'
 import {
   type Bytes,
@@ -291,6 +292,7 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
     etag ??= response.headers.get('etag') ?? undefined
     try {
       for await (const chunk of response.body) {
+        countDeadBuffers(chunk.length)
         yield chunk
         offset += chunk.length
         interruptions = 0

@@ -3,6 +3,7 @@ import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../agent/scripts.ts'
 import { type ScannedPiece, createMarkerScanner } from './scan.ts'
 import type { ByteSource } from '../session.ts'
 import { type AgentCall, encodeCall, type ShellSetup } from './calls.ts'
+import { countDeadBuffers } from '../deadBuffers.ts'
 import { toError } from '../errors.ts'
 
 /** The part of an ssh2 channel that the shell protocol uses. */
@@ -105,6 +106,7 @@ export function openShell(
     const scan = createMarkerScanner(nonce)
     let current: number | 'told' | undefined
     readable.on('data', (chunk: Buffer) => {
+      countDeadBuffers(chunk.length)
       let pieces: readonly ScannedPiece[]
       try {
         pieces = scan(chunk)
@@ -132,7 +134,7 @@ export function openShell(
         } else if (word === 'b') {
           current = Number(id)
           const raw = stream === 'out' ? message?.raw.get(current) : undefined
-          if (raw instanceof Uint8Array) channel.write(raw)
+          if (raw instanceof Uint8Array) channel.write(raw, () => countDeadBuffers(raw.length))
           else if (raw !== undefined)
             streamToChannel(channel, raw.read()).catch((error: unknown) => {
               // Reading the file to upload failed. Close the channel, or the host would wait forever for the missing
@@ -249,6 +251,7 @@ async function streamToChannel(channel: ShellChannel, bytes: AsyncIterable<Uint8
   for await (const chunk of bytes) {
     await previousWrite
     if (!channel.writable) return
+    countDeadBuffers(chunk.length)
     previousWrite = new Promise<void>(resolve => {
       const done = (): void => {
         channel.off('close', done)
