@@ -6,8 +6,8 @@ import type { StatusContext } from '../workflow/status/observeCluster.ts'
 import { listActiveFaults } from './engine/watch.ts'
 
 /**
- * Reports a drill's faults that are still active.
- * It goes by the hosts' own records, because the journal does not show that a timer or `drill stop` has undone a fault.
+ * Reports the faults that a drill injected and that are still active. Asks the hosts instead of reading the drill's journal,
+ * because the journal does not show when a host's timer or `runbook drill stop` has undone a fault.
  */
 export function reportActiveDrillFaults({
   playbook,

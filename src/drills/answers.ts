@@ -124,7 +124,9 @@ export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io
   return { by: await promptForName(phase, drill, io), answer }
 }
 
-/** The heading is part of each question, so that it stays on the screen while the drill logs above it. */
+/**
+ * Repeats `heading` in every prompt, so that the heading stays visible while the drill keeps printing log lines above the prompt.
+ */
 async function promptForAnswer(phase: Phase, heading: string, io: Io): Promise<Json> {
   if (phase.kind === 'declare') return /^y/i.test(await promptLine(`${heading}Continue? [y/N] `, io))
   const expected = phase.kind === 'manual' ? Object.entries(phase.expect) : []
@@ -143,7 +145,10 @@ async function promptLine(question: string, io: Io): Promise<string> {
   }
 }
 
-/** Returns the person, or the holder of the role, that the phase names. Otherwise the lead decides and the operator acts. */
+/**
+ * Suggests a default for the prompt "who is answering?". A phase can name a person, or a role such as `operator`. If the phase
+ * names nobody, approvals go to the drill's lead and other questions go to its operator.
+ */
 function proposeAnswerer(phase: Phase, { roles }: Drill): string {
   const named =
     phase.kind === 'declare' ? phase.approve[0] : phase.kind === 'manual' ? phase.assignee : undefined

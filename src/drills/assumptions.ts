@@ -18,7 +18,9 @@ const MAX_NAMED_STEPS = 5
 const listFaults = (phases: readonly Phase[]) =>
   phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
 
-/** Says why a simulation cannot tell what the faults do to the clients. Returns undefined if it can. */
+/**
+ * Explains why a simulation cannot predict how the drill's faults affect clients. Returns undefined if the effect is predictable.
+ */
 export function explainWhyEffectIsUnknown(
   { phases, canaries }: Drill,
   topology: Topology,
@@ -32,7 +34,10 @@ export function explainWhyEffectIsUnknown(
   return `simulated hosts cannot tell what a fault does to ${canaries.url}, ${assumption}`
 }
 
-/** True for a built-in recovery if all earlier faults are custom commands. Simulated hosts skip those, so nothing is broken. */
+/**
+ * True if `phase` is a built-in recovery that would have nothing to fix in a simulation. That happens when all earlier faults are
+ * user-written commands, which simulated hosts do not run.
+ */
 export function wouldFindNothingBroken(phase: Phase, { phases }: Drill): boolean {
   if (!('recipe' in phase) || phase.procedure || phase.recipe === 'apply') return false
   const faults = listFaults(phases.slice(0, phases.indexOf(phase)))
@@ -40,14 +45,17 @@ export function wouldFindNothingBroken(phase: Phase, { phases }: Drill): boolean
 }
 
 /**
- * Replaces the steps that simulated hosts cannot run, and those that read their output, with steps that succeed.
- * A procedure's commands are assumed to repair what the faults broke. A playbook's step that has a goal is assumed to be done.
+ * Simulated hosts cannot run arbitrary user commands, so this replaces such steps with stubs that succeed. Steps that read the
+ * output of such commands are replaced too.
+ * In a user's recovery playbook (a "procedure"), the commands are assumed to repair what the faults broke. In the cluster's own
+ * playbook, a replaced step that has a postcondition (`goal`) is assumed to be done already.
  */
 export function withAssumedSteps(planned: PhasePlan, phase: Phase, topology: Topology): PhasePlan {
   const { plan } = planned
   if (!plan.steps.some(comesFromPlaybook)) return planned
   const isProcedure = 'recipe' in phase && phase.procedure !== undefined
-  // In a procedure, replace even simple commands such as `test -e`: they may depend on a command that cannot be simulated.
+  // In a user's recovery playbook, replace even commands that the simulator knows, such as `test -e`. Their result may depend on
+  // an earlier command that could not be simulated.
   const unknownIds = new Set(
     isProcedure
       ? plan.steps

@@ -20,14 +20,14 @@ export interface DrillRecord {
   /** Absolute path of the drill file. */
   readonly file: string
   readonly playbook: string
-  /** The file of `-i`, relative to the playbook's folder. */
+  /** The inventory file that was given with `-i`, relative to the playbook's folder. */
   readonly inventory?: string
   readonly commit?: string
   /** Input values passed to the playbook, as 'NAME=VALUE'. */
   readonly set?: readonly string[]
   readonly procedures?: readonly ProcedureRecord[]
   readonly hosts: Plan['hosts']
-  /** Absent in records of older versions. */
+  /** Summary of the cluster for the report. Missing if an older version of runbook wrote the file. */
   readonly overview?: ClusterOverview
 }
 
@@ -40,7 +40,10 @@ export interface SavedDrill {
   readonly journal: JournalContents
 }
 
-/** Lets later loads and advice use the inventory and the `--set` values of a drill. */
+/**
+ * Restores the `-i` and `--set` flags with which a saved drill was started. The flags then apply when the playbook is loaded
+ * again, and appear in the commands that runbook suggests.
+ */
 export function rememberFlagsOfDrill({ file, playbook, set, inventory }: DrillRecord): void {
   for (const path of [playbook, file]) {
     rememberSetValues(path, path, set)

@@ -41,7 +41,7 @@ interface LiveSegment extends DrillSegment {
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
 const HEARTBEAT_MS = 20_000
 
-/** True if a drill leaves the swarm without a leader. The unlock key cannot be read from any manager then. */
+/** True if the drill would leave the swarm without a leader. In that state, no manager can tell us the swarm's unlock key. */
 function wouldLoseQuorum({ mode, phases }: Drill, managers: readonly HostName[]): boolean {
   if (mode === 'readiness') return false
   return phases.some(phase => {
@@ -51,7 +51,7 @@ function wouldLoseQuorum({ mode, phases }: Drill, managers: readonly HostName[])
   })
 }
 
-/** Says which data the drill would cost, for the person who confirms it. */
+/** Describes the data that the drill would destroy. Shown to the user who is asked to confirm the drill. */
 export async function describeLosses({ drill, playbook }: ValidDrill, io: Io): Promise<readonly string[]> {
   const { topology } = playbook
   if (forecastLosses(drill, topology).length === 0) return []
@@ -76,7 +76,8 @@ function createBackupChecks(
   let wereArchivesRead = false
   return {
     judgeLosses(donePhases, phase) {
-      // Verify the archives only once. A backup phase verifies the backup that it makes.
+      // Read the backup's archives in the first check and skip them in later checks. If the drill makes a new backup in between,
+      // its backup phase verifies the new archives.
       const check = { playbook, facts, connection, io, drillId, donePhases, trustsArchives: wereArchivesRead }
       const due = losses.filter(({ faultPhase }) => !phase || faultPhase === phase)
       wereArchivesRead ||= due.length > 0
@@ -105,7 +106,7 @@ export async function runDrillWithLocks(job: LiveSegment, io: Io): Promise<Drill
   const backupSpec = mayRestore ? playbook.topology.backup : undefined
   await using hostsRead = await readHosts(playbook, products, 'change', io, { alsoNeeded: backupSpec })
   const { runtime: base, sessions, observation } = hostsRead
-  // A drill may run any recovery procedure, so add the queries with which those procedures inspect hosts.
+  // A drill may run any of the built-in recoveries, so register the host queries that these recoveries need.
   const runtime = {
     ...base,
     facts: indexFactDefinitions([...recipes.flatMap(recipe => recipe.products([])), ...products]),
@@ -122,9 +123,10 @@ export async function runDrillWithLocks(job: LiveSegment, io: Io): Promise<Drill
   const hasAutolock = managers.some(host => getSwarmField(observation.facts, host, 'autolock'))
   if (isFirstStart && unlockKey && hasAutolock && wouldLoseQuorum(drill, managers))
     runtime.secret(unlockKey.secret)
-  // Refuse to start a drill if the registry has lost its images.
-  // The drill pushes test images, so the registry would no longer look empty and `runbook status` would stop reporting the loss.
-  // If the playbook names a different storage, a loss may go undetected. Missing test images then count as a sign of one.
+  // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no longer
+  // look empty and `runbook status` would stop reporting the loss.
+  // If the playbook now points to a different storage, the regular check can miss such a loss. In that situation we also refuse
+  // when no host finds runbook's test image.
   const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, observation.facts) !== undefined
   const losses = observation.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
   if (isFirstStart)
@@ -146,7 +148,8 @@ export async function runDrillWithLocks(job: LiveSegment, io: Io): Promise<Drill
 }
 
 /**
- * Locks the spare hosts only after they have passed the guards. Takes over an earlier drill's lock, unless that drill still runs.
+ * Runs a drill on spare hosts. The hosts are not locked until they have passed the safety checks. If an earlier drill left its
+ * lock behind and is no longer running, this drill takes the lock over.
  */
 async function runOnSpareHosts(job: LiveSegment, spare: ValidPlaybook, io: Io): Promise<DrillOutcome> {
   const { topology, digest } = spare
@@ -159,7 +162,8 @@ async function runOnSpareHosts(job: LiveSegment, spare: ValidPlaybook, io: Io): 
   const { observation, ...connection } = hostsRead
   requireReachable(observation)
   requireNoErrorFindings(observation)
-  // The playbook's own findings are left out, except those that say where the drill's requests go.
+  // Print the warnings from checking the spare hosts. Leave out the warnings about the playbook file itself, unless they say that
+  // a stack's test request is redirected or not sent.
   const ofClients = new Set(warnOfReplacedClients(topology).map(({ code }) => code))
   const ofGuards = observation.findings.filter(
     ({ code }) => ofClients.has(code) || !spare.findings?.some(one => one.code === code),

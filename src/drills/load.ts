@@ -38,12 +38,14 @@ export interface ValidDrill {
   readonly drill: Drill
   readonly identity: DrillIdentity
   readonly playbook: ValidPlaybook
-  /** The playbook of the spare hosts, with `playbook` as its original. */
+  /**
+   * For a drill that restores onto spare hosts: the playbook of these hosts. `playbook` is then the cluster that was backed up.
+   */
   readonly spare?: ValidPlaybook
   readonly procedureByPhase?: Procedures
 }
 
-/** Names of the recovery procedures that the `recover` and `failback` phases of a drill may run. */
+/** Names of the built-in recovery actions that a drill file may use in its `recover` and `failback` phases. */
 export const recipeNames: readonly string[] = ['repair', 'apply', 'undo', ...recipes.map(({ name }) => name)]
 
 export function doesDrillUseBackups({ phases }: Drill): boolean {
@@ -55,7 +57,10 @@ export function doesDrillUseBackups({ phases }: Drill): boolean {
   )
 }
 
-/** Lists the inventories that a drill may be meant for, without that of its spare hosts. Paths are relative to `cwd`. */
+/**
+ * Lists the inventory files that could be passed with `-i` for this drill. The file that describes the drill's spare hosts is
+ * excluded. Paths are relative to `cwd`.
+ */
 export function listInventoriesOfDrill(file: string, cwd: string): readonly string[] {
   const { cluster, spare } = loadDrill(resolve(cwd, file)).file ?? {}
   if (cluster === undefined) return []
@@ -64,7 +69,10 @@ export function listInventoriesOfDrill(file: string, cwd: string): readonly stri
   return listInventoriesFor(joinUnlessAbsolute(dirname(file), cluster), cwd).filter(name => !isSpare(name))
 }
 
-/** Returns the absolute paths of a drill's playbook and spare hosts. The drill's `-i` is for the playbook. */
+/**
+ * Returns the absolute paths of the cluster's playbook and of the spare hosts' playbook. If the drill was given an inventory with
+ * `-i`, that inventory is applied to the cluster's playbook.
+ */
 export function locatePlaybooksOfDrill(path: string, { cluster, spare }: DrillFile) {
   const folder = dirname(path)
   const playbookPath = resolve(folder, cluster)
@@ -166,7 +174,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     drill: {
       ...drill,
       ...(mode !== undefined && { mode: mode as DrillMode }),
-      // A report from a sandbox must not pass for evidence about real hosts.
+      // A sandbox has simulated hosts. Mark the title, so that nobody mistakes the report for a test of real hosts.
       ...(getSandbox() !== undefined && { title: SANDBOX_TITLE_PREFIX + drill.title }),
     },
     identity: { file: parsed.digest ?? '', playbook: validPlaybook.digest },

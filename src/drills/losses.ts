@@ -1,4 +1,4 @@
-/** Forecasts which data a drill destroys, and checks before the fault that a restore could bring it back. */
+/** Predicts which data a drill's faults will destroy, and checks beforehand that a backup can restore that data. */
 import { readBackupSummary } from '../adapters/stores/backupSets.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'
 import { formatCommand } from '../adapters/terminal/formatCommand.ts'
@@ -31,19 +31,22 @@ import { openBackupsOfDrill, verifyBackupOfDrill } from './phasePlan.ts'
 import { isBackupOf } from '../diagnosis/backupOwner.ts'
 import { isOfSwarm } from '../products/backupSets/backupSet.ts'
 
-/** Data that a recovery would find on no host, and that only a backup can bring back. */
+/** Data that will be gone from all hosts after a drill's fault, so that the recovery has to restore it from a backup. */
 export interface Loss {
   readonly items: readonly DataItem[]
-  /** The hosts that are emptied or given up. */
+  /** The hosts whose data the faults wipe, and the hosts that the recovery removes from the cluster. */
   readonly hosts: readonly HostName[]
-  /** The first phase that destroys some of the data. */
+  /** The first fault phase that destroys any of `items`. */
   readonly faultPhase: Phase
   readonly recovery: Phase
-  /** The drill's own backup before that phase. */
+  /** The phase in which the drill makes its own backup before `faultPhase`, if there is such a phase. */
   readonly backupPhase: Phase | undefined
 }
 
-/** Lists the losses of a drill. A fault that is undone before any recovery loses nothing, since its data moves back. */
+/**
+ * Predicts which data the drill will destroy. Faults move data aside instead of deleting it, so a fault that is undone before
+ * any recovery causes no loss.
+ */
 export function forecastLosses(
   { phases }: Drill,
   topology: Topology,
@@ -117,7 +120,7 @@ interface BackupCheck {
   readonly io: Io
   readonly drillId?: string
   readonly donePhases?: ReadonlySet<string>
-  /** True to skip reading the set's archives. */
+  /** True to assume that the backup's archives are intact, instead of reading them to verify that. */
   readonly trustsArchives: boolean
 }
 
@@ -173,7 +176,10 @@ async function requireRestorableBackup(loss: Loss, check: BackupCheck): Promise<
   return source
 }
 
-/** Explains why a complete backup would still not restore the data. Returns undefined if it would. */
+/**
+ * An intact backup can still be unusable, for example if it lacks the destroyed data or does not match the playbook. Returns the
+ * reason, or undefined if the backup is usable.
+ */
 function explainMisfit({ items, hosts }: Loss, source: RestoreSource, topology: Topology, facts: Facts) {
   const { set: backupSet } = source
   const lacking = items.find(item => !isBackupOf(topology, backupSet, 'name') || !hasCopy(source, item))

@@ -17,7 +17,7 @@ export function countDaysSinceLastCompletedDrill(
   const lastCompleted = reports.findLast(
     report => report.name === name && report.outcome === 'done' && modes.includes(report.mode),
   )
-  // A rehearsal begins now and runs in simulated time, so it may end in the future.
+  // A simulated drill starts at the real time but runs on a fast simulated clock, so its end time can be in the future.
   return lastCompleted && Math.max(0, nowMs - Date.parse(lastCompleted.endedAt)) / 86_400_000
 }
 

@@ -90,15 +90,17 @@ export async function buildPhasePlan(
     withSplitBrainPrevented(await planWith(`the recipe ${recipe}`, command), playbook, connection)
   const known = findRecipeByName(recipe)
   if (!known?.restores) return planRecovery(known ? buildRecoverCommand(known, lost) : applyCommand)
-  // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
-  // then is the backup verified, which is slow.
+  // Verifying a backup is slow, so first plan the recovery without a backup. That quick attempt throws if the cluster does
+  // not need a restore at all.
   const { facts } = (await planRecovery({ purpose: 'restore', products: known.products(lost) })).observed
   const readFacts = () => Promise.resolve(facts)
   const source = await verifyBackupOfDrill(openBackupsOfDrill(playbook, connection), drillId, { readFacts })
   return withEarlierBackup(await planRecovery(buildRestoreCommand(source)), source, drillId)
 }
 
-/** Verifies the backup that the drill has made, or else the one that a restore would choose. */
+/**
+ * Verifies the backup that this drill made. If the drill made no backup, verifies the backup that a restore would use by default.
+ */
 export const verifyBackupOfDrill: typeof verifyBackupForRestore = async (backups, drillId, ...options) => {
   const ownBackup = (await failOnStoreError(backups.store.folders())).find(name => name === drillId)
   return verifyBackupForRestore(backups, ownBackup, ...options)
@@ -114,7 +116,8 @@ export function withEarlierBackup(
 }
 
 /**
- * Builds the plan of a stage of `runbook repair`. The drill file counts as consent to the stage's losses.
+ * Builds the plan for one stage of `runbook repair`, which fixes a cluster in several stages. If the stage loses data, the user
+ * is not asked: the drill file counts as consent.
  * @throws Error if the plan is refused
  */
 export async function buildStagePlan(

@@ -1,4 +1,4 @@
-// The user's own procedures, as the recoveries of a drill.
+// Loads and validates "procedures": playbooks that the user wrote, and that a drill runs instead of a built-in recovery.
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { fetchAndMaskSecrets, listSecretReferences } from '../adapters/secrets/secrets.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'
@@ -20,10 +20,12 @@ import { checkPlaybook, loadPlaybookWithValues, type ValidPlaybook } from '../wo
 import { planForEmptyHosts } from '../workflow/observe/observation.ts'
 import { requireNoUnmaskedSecrets } from '../workflow/apply/planGuards.ts'
 
-/** The procedures of a drill, by the id of the phase that runs each. */
+/** The user's recovery playbooks, keyed by the id of the drill phase that runs each playbook. */
 export type Procedures = ReadonlyMap<string, ValidPlaybook>
 
-/** What a procedure reads on the controller. Its paths are relative to its own folder. */
+/**
+ * Reads a recovery playbook's secrets and files on the machine that runs runbook. Paths are relative to that playbook's folder.
+ */
 export type LocalSources = Pick<Runtime, 'secret' | 'file' | 'stream'>
 
 interface CheckedProcedure {
@@ -31,17 +33,17 @@ interface CheckedProcedure {
   readonly file: string
   readonly set: readonly string[]
   readonly inventory: string | undefined
-  /** The hosts that the phase gives up. */
+  /** The hosts that this drill phase treats as permanently lost. */
   readonly lost: readonly string[]
   readonly checked: LoadedPlaybook
-  /** Findings with places in the drill's file. */
+  /** Validation problems. Their paths point into the drill file, not into the recovery playbook. */
   readonly findings: readonly Finding[]
 }
 
 /**
- * Validates each procedure with its values, and compares its hosts with the cluster's.
- * A procedure gets the cluster's inventory, and each `--set` value for which it has a variable, unless its phase overrides that
- * value.
+ * Validates each recovery playbook ("procedure") that the drill runs, and checks that it uses the same hosts as the cluster.
+ * A procedure inherits the cluster's inventory, and the `--set` values for the variables that the procedure declares. Values
+ * given in the drill's phase override the `--set` values.
  */
 export async function checkProcedures(
   { phases }: Drill,
@@ -78,7 +80,10 @@ async function checkWithValues(
   return { values, checked: set.some(isRefused) ? await checkPlaybook(file, values, inventory) : checked }
 }
 
-/** A drill locks, breaks and watches only its cluster, so a procedure must not reach any other machine. */
+/**
+ * Describes the hosts of a recovery playbook that are not in the cluster or have a different login there. A drill locks and
+ * monitors just the cluster's hosts, so the recovery must not touch any other machine.
+ */
 function describeForeignHosts(procedure: Topology, cluster: Topology): readonly string[] {
   const formatLogin = ({ user, address, port, sudo }: Host): string =>
     `${user}@${address}:${port}${sudo === 'no' ? '' : ' with sudo'}`
@@ -109,7 +114,7 @@ export async function loadProcedures(checked: readonly CheckedProcedure[], io: I
 
 const planOffline = ({ topology, digest }: ValidPlaybook) => planForEmptyHosts(topology, digest, products)
 
-/** Lists the phases whose procedure has a question for the operator. */
+/** Lists the ids of the drill phases whose recovery playbook contains a step that prompts the operator. */
 export function listPhasesThatAsk(procedures: Procedures = new Map()): readonly string[] {
   const asks = ({ run }: Step): boolean => run.some(op => 'ask' in op)
   return [...procedures].filter(([, one]) => planOffline(one).plan.steps.some(asks)).map(([phase]) => phase)

@@ -8,22 +8,26 @@ import { observeAgain, observeCluster, type StatusContext } from '../workflow/st
 import { reportStatus } from '../workflow/status/statusReport.ts'
 import { concernsFormerMachines } from '../compile/repair.ts'
 
-/** Time in which the hosts must show a fault, or settle after a stage. */
+/** How long to wait for an injected fault to show up in the cluster's status, or for the cluster to settle after a repair. */
 const PATIENCE_MS = 120_000
 const RETRY_INTERVAL_MS = 10_000
 
 export interface StageSearch {
   readonly drillId: string
-  /** The hosts that the phase gives up. They are not contacted. */
+  /** The hosts that this drill phase treats as permanently lost. They are not contacted. */
   readonly lost: readonly HostName[]
   readonly isFirstStage: boolean
-  /** The stages that the phase has already run (see `identifyAttempt`). `findNextStage` adds the stage that it returns. */
+  /**
+   * Ids (from `identifyAttempt`) of the repairs that this phase has already tried, so that no repair is repeated. `findNextStage`
+   * adds each repair that it returns.
+   */
   readonly attempts: Set<string>
 }
 
 /**
- * Finds the stage that `runbook repair` would run next, with the diagnosis that calls for it. Returns undefined if none is left.
- * @throws Error if there is no first stage
+ * `runbook repair` fixes a cluster in stages. This diagnoses the cluster and returns the stage that the command would run next,
+ * together with the diagnosis. Returns undefined once all stages are done.
+ * @throws Error if there is nothing to repair in the first place
  */
 export async function findNextStage(
   written: ValidPlaybook,

@@ -54,7 +54,7 @@ function listEarlierIds({ id, folder }: DrillFolder): readonly string[] {
   )
 }
 
-/** Reports the last runs of the same drill, in the same mode and on the same cluster, oldest first. */
+/** Builds the reports of recent earlier runs of this drill, oldest first. Skips runs in another mode or on another cluster. */
 function buildEarlierReports({ at, record }: SavedDrill): readonly DrillReport[] {
   const reports: DrillReport[] = []
   for (const id of listEarlierIds(at).toReversed()) {
@@ -65,7 +65,7 @@ function buildEarlierReports({ at, record }: SavedDrill): readonly DrillReport[]
       if (drill.mode === record.drill.mode && overview?.cluster === record.overview?.cluster)
         reports.unshift(buildSavedDrillReport(earlier))
     } catch (error) {
-      // `drill history` names the runs that cannot be read.
+      // Skip unreadable runs silently here. `runbook drill history` warns about them.
       if (!(error instanceof CommandError)) throw error
     }
   }

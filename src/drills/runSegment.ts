@@ -45,7 +45,9 @@ export interface DrillSegment extends Pick<
   readonly validDrill: ValidDrill
   readonly answers: Answers
   readonly io: Io
-  /** The secrets and files of each phase's procedure. Absent in a rehearsal, which makes up secrets. */
+  /**
+   * Secrets and files for the user's recovery playbooks, by phase id. Undefined in a simulated drill, which uses fake secrets.
+   */
   readonly localSources?: ReadonlyMap<string, LocalSources>
   /** Returns the saved plan of a phase that has already started. */
   readonly readPhasePlan: (phase: string) => Plan | undefined
@@ -134,7 +136,10 @@ export async function runDrillSegment(
   })
 }
 
-/** Gives a procedure its own secrets and files, and the answer that was prepared for its phase. A rehearsal answers yes. */
+/**
+ * Returns the runtime for a phase. A phase that runs a user's recovery playbook gets that playbook's secrets and files, and its
+ * prompts are answered from the answers file. In a simulated drill, the default answer is yes.
+ */
 function chooseRuntime(
   { validDrill, localSources, answers }: DrillSegment,
   phase: Phase,
@@ -175,7 +180,7 @@ export function createSimulatedRuntime(
   return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
 }
 
-/** Installs the playbook on simulated hosts, and backs them up if the drill relies on an existing set. */
+/** Creates simulated hosts with the playbook applied. Also makes a backup if the drill expects that a backup already exists. */
 export async function simulateClusterBeforeDrill(
   { playbook, drill }: ValidDrill,
   io: Io,
@@ -189,7 +194,7 @@ export async function simulateClusterBeforeDrill(
   const sessions = openSessions(runtime.hosts, runtime.connect)
   const runId = 'before-the-drill'
   const phase = { kind: 'backup', id: 'backup', title: '' } as const
-  // If the backup is refused, the drill's recovery reports that it finds no set.
+  // Ignore errors from planning this backup. The drill's recovery will later report that it found no backup.
   const planned = await buildPhasePlan(
     playbook,
     drill,
@@ -222,7 +227,8 @@ export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome
   const clock = createVirtualClock(simulation.clockMs)
   const runtime = createSimulatedRuntime(spare ?? playbook, simulation, clock)
   const { io } = segment
-  // Simulated time would race ahead while a person thinks, until the drill's time limit aborts it.
+  // While a prompt waits for the user, run the simulated clock at real speed. Otherwise the clock would jump ahead, and the drill
+  // would be aborted for exceeding its time limit.
   const question: Io['question'] = text => clock.paceDuring(io.question(text), io.clock)
   // The simulator always starts on the same day, but the journal must say when the rehearsal took place.
   const offsetMs = Math.round(io.clock.now() - clock.now())

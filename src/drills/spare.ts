@@ -40,7 +40,7 @@ function failPhase(error: unknown): never {
   throw new PhaseEnd('failed', `${error.message}${help}`.replaceAll(/\n\s*/g, '; '))
 }
 
-/** @param connection to the spare hosts. Nothing here can reach the original's. */
+/** @param connection a connection to the spare hosts only, so that the test restore cannot reach the original cluster */
 export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, connection: Connection) {
   const { id, validDrill, io } = job
   const { drill, playbook: original } = validDrill
@@ -49,7 +49,10 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
   let source: RestoreSource
   let restorePlan: Plan
 
-  /** Does not skip a damaged backup, since the drill exists to find such damage. */
+  /**
+   * Verifies the backup to restore. A backup known to be damaged is not skipped, because the drill is
+   * meant to expose such damage.
+   */
   const readNewestSet = async (): Promise<RestoreSource> => {
     const log = (line: string) => io.err(`${line}\n`)
     const { name } = await findNamedOrBestBackup(backups, undefined, log, { retriesDamaged: true })

@@ -45,10 +45,13 @@ export function startCanaries(
   const { clock } = runtime
   let stopped = false
   const isStopped = (): boolean => stopped
-  // The test client pulls the image of the first push that succeeded.
+  // The pull test downloads the image from the drill's first successful test push.
   let digest = before.written.find(write => write.service === 'push')?.digest
   let newestDigest = digest
-  /** Replaces the test image and its repository after the restore of a backup from before the drill, which contains neither. */
+  /**
+   * A backup made before the drill contains neither the drill's test image nor its test repository. When a request fails after
+   * such a backup was restored, this switches to the newest test image or creates the repository again.
+   */
   const replaceLostTestData = async (failed: Service, seq: number): Promise<void> => {
     if (!canaries || listRestoredBackups(context.events, 'registry').length === 0) return
     if (failed === 'pull') digest = newestDigest
@@ -90,7 +93,7 @@ export function startCanaries(
       }
       // If a request took longer than the interval, start the next one immediately.
       nextMs = Math.max(nextMs + everySeconds * 1000, clock.now())
-      // Sleep in short slices so that a stop request takes effect quickly.
+      // Sleep in short intervals, so that the loop ends quickly when the test clients are stopped.
       while (!isStopped() && clock.now() < nextMs)
         await clock.sleep(Math.min(nextMs - clock.now(), maxSleepMs))
     }

@@ -12,9 +12,12 @@ export interface PhasePlan {
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
   readonly faults: readonly { readonly step: StepId; readonly fault: string; readonly host: HostName }[]
   readonly restores?: EarlierBackup
-  /** The runtime of a procedure, with its own secrets, files and answers. It is used instead of the cluster's. */
+  /**
+   * Set if the phase runs a user's recovery playbook, which has its own secrets, files and prompt answers. Replaces the runtime
+   * of the cluster's playbook for this phase.
+   */
   readonly runtime?: Runtime
-  /** On simulated hosts: what the plan takes for granted. */
+  /** In a simulation: a warning that lists the steps which could not be simulated and are assumed to succeed. */
   readonly assumption?: Extract<DrillEvent, { kind: 'caveat' }>
 }
 
@@ -38,14 +41,17 @@ export interface DrillContext {
   readonly by: string
   readonly runtime: Runtime
   readonly sessions: Sessions
-  /** Undefined on a cluster without a registry. */
+  /** Builds the test requests that the drill sends to the image registry. Undefined if the cluster has no registry. */
   readonly canaries: Canaries | undefined
   readonly urlCanary: CanaryRequest | undefined
   readonly clientCanary?: ClientCanary | undefined
   readonly quorums: readonly Quorum[]
-  /** The counts before the drill. Unlike `quorums`, they include the voters that the playbook does not name. */
+  /**
+   * The member counts of each quorum before the drill. Unlike `quorums`, these counts include voting members that are
+   * not listed in the playbook.
+   */
   readonly allVoters?: GroupCounts | undefined
-  /** Set on simulated hosts that cannot show what the faults do. */
+  /** Set if the drill runs on simulated hosts that cannot predict how the faults affect clients. Explains why they cannot. */
   readonly whyEffectIsUnknown?: string | undefined
   readonly past: readonly Event[]
   readonly emit: (event: Event) => void
@@ -53,22 +59,28 @@ export interface DrillContext {
   readonly signal: AbortSignal
   readonly width: number
   /**
-   * For a resumed drill: the hosts that no other run has locked since the drill was interrupted. These hosts still have
-   * their records of which commands the drill ran.
+   * Set when an interrupted drill is resumed. Lists the hosts that no other run has locked in the meantime, and that therefore
+   * still remember which of the drill's commands they have run.
    */
   readonly continued?: ReadonlySet<HostName>
   /**
-   * Builds the plan of a drill phase, or of its stage with this name. Returns undefined if a repair has no further stage.
+   * Builds the plan for a drill phase. A repair phase runs several plans ("stages") in turn: `name` identifies the stage, and the
+   * result is undefined once nothing is left to repair.
    * @throws Error if no plan can be made, for example if the recovery does not fit the state of the hosts
    */
   readonly planOf: (phase: Phase, name: string) => Promise<PhasePlan | undefined>
   /**
-   * Checks that the data which a fault phase destroys can be restored. Without `phase`, checks all phases. Absent in a rehearsal.
+   * Checks that a backup can restore the data that the fault phase `phase` will destroy. Checks all fault phases if `phase` is
+   * omitted. A simulated drill does not provide this function.
    */
   readonly judgeLosses?: (donePhases: ReadonlySet<string>, phase?: Phase) => Promise<readonly GuardResult[]>
-  /** Pulls the tags of a restored set, and returns the result. Absent in a rehearsal. @throws PhaseEnd if tags are missing */
+  /**
+   * Verifies a restore by pulling the image tags that the backup lists, and returns a summary. A simulated drill does
+   * not provide this function.
+   * @throws PhaseEnd if tags are missing
+   */
   readonly pullTagsOf?: (backupName: string) => Promise<string>
-  /** Runs a phase of a drill on spare hosts. @throws PhaseEnd */
+  /** Runs one phase of a drill that restores a backup on spare hosts. @throws PhaseEnd if the phase fails */
   readonly runSparePhase?: (phase: Phase, context: PhaseContext) => Promise<void>
   readonly undoPlan: (faults: readonly ActiveFault[]) => Plan
   /** @throws Unanswered */

@@ -37,7 +37,10 @@ export interface DataLossMetrics {
   readonly unknown: number
   /** Recovery point (RPO): how many seconds of writes before the fault were lost. Null if unknown. */
   readonly rpoSeconds: number | null
-  /** True if even the drill's oldest test write was lost and the backup's age is unknown, so the real data loss may exceed `rpoSeconds`. */
+  /**
+   * True if `rpoSeconds` is just a lower bound. That is the case when even the drill's oldest test write was lost and the age of
+   * the restored backup is unknown.
+   */
   readonly atLeast?: true
 }
 
@@ -67,7 +70,10 @@ export interface DrillMetrics {
   /** Seconds during which the services were working again, but some cluster members were still down. */
   readonly withoutSpareSeconds: number | null
   readonly redundancySeconds: number | null
-  /** True if a quorum still had fewer members up at the last check than before the fault. */
+  /**
+   * True if the cluster never got back to full size: at the last check, some quorum had fewer running
+   * members than before the fault.
+   */
   readonly short?: true
 }
 
@@ -131,7 +137,7 @@ function measureRestore(events: readonly Event[], { mode }: Drill): NonNullable<
   const { set = null, madeAt } =
     filterByKind(events, 'planned').find(({ restores }) => restores)?.restores ?? {}
   const restoreSeconds = measure('restore')
-  // A backup that is not restored completely meets no objective.
+  // An incomplete restore must not count as meeting an objective, so report no times for it.
   if (restoreSeconds === null || filterByKind(events, 'proof').some(({ ok }) => ok === false))
     return { set, seconds: null, ageSeconds: null }
   const seconds = Number((restoreSeconds + (measure('read') ?? 0)).toFixed(3))
@@ -155,7 +161,8 @@ function findFaultStartTime(
 }
 
 /**
- * Returns the creation time of the oldest restored backup that predates the drill; undefined if any of their times is unknown.
+ * If the drill restored backups that were made before it started, returns the creation time of the oldest such backup. Returns
+ * undefined if the creation time of any of these backups is unknown.
  */
 function findTimeOfEarlierBackup(
   events: readonly Event[],
@@ -167,7 +174,7 @@ function findTimeOfEarlierBackup(
   return oldest === '' ? undefined : oldest
 }
 
-/** Returns when the applications' data that the drill has restored was backed up. */
+/** If the drill restored application data, returns the time at which that data was backed up. */
 function findBackupTimeOfRestoredData(events: readonly Event[]): string | undefined {
   if (listRestoredBackups(events, 'data').length > 0) return findTimeOfEarlierBackup(events, 'data')
   const isRestored = events.some(
@@ -264,8 +271,8 @@ function sumOutageSeconds(attempts: readonly CanaryAttempt[]): number {
 }
 
 /**
- * Finds the time after the fault at which all cluster members were up again. Returns `short: true` if that never
- * happened, and an empty object if no member went down.
+ * Finds the time at which all cluster members were up again after the fault. Returns `{ short: true }` if some member never came
+ * back, and `{}` if no member went down.
  */
 function findRedundancyRestoredTime(
   events: readonly Event[],
@@ -348,7 +355,8 @@ export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill)
       : [judgeObjective('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
     ...Object.entries(rpoSeconds).map(([of, target]) => {
       const result = judgeObjective(`RPO ${of}`, target, getRpoSeconds(figures, of))
-      // The RPO covers only writes from before the first fault. With a target of 0, a service must not lose a later write either.
+      // The measured RPO (recovery point) ignores writes made after the first fault. But a target of 0 means "no data loss at
+      // all", so losing one of these later writes also misses the target.
       const hasLostAny = figures.losses.some(loss => loss.of === 'data' && loss.lost.length > 0)
       if (of === 'data' && target === 0 && hasLostAny) return { ...result, met: false }
       const isLowerBound = figures.losses.some(loss => loss.of === of && loss.atLeast)

@@ -20,7 +20,7 @@ import { isObject } from '../../plan/check.ts'
 import { MAX_REPAIR_STAGES } from '../../workflow/repair/stages.ts'
 
 const SOAK_POLL_MS = 1_000
-/** Time after which a fault with an unknown effect counts as noticed. */
+/** When a simulation cannot predict a fault's effect, the drill pretends to detect the fault after this many seconds. */
 const ASSUMED_DETECTION_SECONDS = 20
 
 /** Runs one drill phase. @throws PhaseEnd if it fails or is stopped, Unanswered if a prompt gets no answer */
@@ -101,7 +101,7 @@ async function waitForAnswer(phase: Phase, { setup, signal }: PhaseContext): Pro
   return answer
 }
 
-/** Runs the plan of a phase, or those of all stages of a repair. */
+/** Plans and runs a drill phase. A repair phase runs one plan ("stage") after another, until nothing is left to repair. */
 async function executeStages(phase: Phase, context: PhaseContext): Promise<void> {
   const { setup, signal } = context
   for (let stage = 1; stage <= (isRepairPhase(phase) ? MAX_REPAIR_STAGES : 1); stage++) {
@@ -170,7 +170,10 @@ export async function executePhasePlan(
 const createInjectionEvent = ({ fault, host }: ActiveFault) =>
   ({ kind: 'fault', fault, host, state: 'on', by: 'drill' }) as const
 
-/** After a failed attempt to inject faults, records each fault as active unless its host reports that it is not. */
+/**
+ * When injecting faults fails, some faults may have taken effect anyway. This asks the hosts, and logs each fault as active
+ * unless its host confirms that the fault is not active.
+ */
 async function recordPossiblyActiveFaults(faults: PhasePlan['faults'], context: PhaseContext): Promise<void> {
   const { setup, record } = context
   if (faults.length === 0) return

@@ -62,7 +62,8 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     // Stop the drill's test clients before checking for lost data, so that no test write is missed.
     await stopCanaries()
     await verifyCanaryWrites(canaryContext, state())
-    // A backup from before the drill has no test image, so pull its own tags to verify the restore.
+    // A backup made before the drill does not contain the drill's test image. Verify such a restore by pulling the
+    // tags that the backup lists.
     const restored = listRestoredBackups(events, 'registry').at(-1)
     if (restored && setup.pullTagsOf)
       ending = { outcome: 'done', detail: await setup.pullTagsOf(restored.set) }
@@ -170,7 +171,9 @@ function hasStartedInjectingFault({ id, drill, past }: DrillContext, phases = dr
   return faultRuns.some(run => filterEventsOfRun(past, run).some(event => event.kind === 'op-started'))
 }
 
-/** True if a person or a timer undid the injected faults too early, so that the drill has nothing left to recover from. */
+/**
+ * True if a person or a host's timer undid the injected faults before the recovery began, which leaves nothing to recover from.
+ */
 function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: readonly Event[]): boolean {
   const hasRecoveryPlan = events.some(event => event.kind === 'planned' && event.phase === id)
   return (
@@ -180,7 +183,7 @@ function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: r
   )
 }
 
-/** Records the result of a guard. @throws PhaseEnd if the guard does not hold */
+/** Logs the result of a safety check ("guard") in the drill's journal. @throws PhaseEnd if the check failed */
 function requireGuard(guard: string, [ok, detail]: GuardResult, { record }: PhaseContext): void {
   record({ kind: 'guard', guard, ok, detail })
   if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
@@ -191,7 +194,10 @@ async function requireRestorableBackups(context: PhaseContext, phase?: Phase): P
   for (const result of results) requireGuard('backup-restorable', result, context)
 }
 
-/** Time allowed for the test clients to start. The time for their required run of successes is added to it. */
+/**
+ * Time allowed for the test clients' first successful request. The clients must then succeed several times in a row, and get
+ * extra time for those requests.
+ */
 const FIRST_SUCCESS_SECONDS = 120
 
 /** Checks the drill's preconditions (`guards.require` in the drill file). @throws PhaseEnd if one does not hold */
@@ -241,8 +247,8 @@ function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardR
 }
 
 /**
- * Describes the quorums that have too few members.
- * After a removal, all remaining members are up, yet a fault may cost the majority.
+ * Describes each quorum that has fewer members than the playbook lists. After a member was removed, all remaining members are up
+ * and the quorum looks healthy, but the drill's fault could now take away its majority.
  */
 function describeMissingMembers({ quorums }: DrillContext, counts: GroupCounts): readonly string[] {
   const tooSmall = quorums.filter(({ name, voters }) => hasFewerMembersThan(voters.length, counts[name]))

@@ -86,18 +86,19 @@ export function computeDrillState(events: readonly Event[]): DrillState {
   }
 }
 
-/** Matches the ids of the steps that bring each kind of data back. Steps' ids are KIND@HOST. */
+/** For each kind of data, a pattern for the ids of the steps that restore it. A step id has the form KIND@HOST. */
 export const RESTORING_STEPS = {
   registry: /restore\.(dtr|images|snapshot)@/,
   data: /(volume\.restore|service\.load)@/,
 }
 
-/** Lists the backups from before the drill from which a step has restored this kind of data. */
+/** Lists the backups from which the drill restored the given kind of data, except for backups that the drill made itself. */
 export function listRestoredBackups(
   events: readonly Event[],
   of: keyof typeof RESTORING_STEPS,
 ): readonly EarlierBackup[] {
-  // A resumed drill records its plan again, but without the backup's name.
+  // A resumed drill logs the same plan a second time, but without the backup's name. So remember each plan's
+  // backup from the first event.
   const backupsByPlan = new Map<string, EarlierBackup>()
   const restored: EarlierBackup[] = []
   let backup: EarlierBackup | undefined
@@ -125,7 +126,7 @@ export function secondsBetween(from: string, to: string): number {
   return (Date.parse(to) - Date.parse(from)) / 1000
 }
 
-/** Returns the events that belong to one run id. A drill's journal holds several runs, one for each phase. */
+/** Returns the events of the run with this id. Each plan that a drill executes is a separate run, and all share one journal. */
 export function filterEventsOfRun(events: readonly Event[], run: string): readonly Event[] {
   let currentRun = ''
   return events.filter(event => {

@@ -15,21 +15,28 @@ export interface GroupCounts {
 
 /** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
 export interface DrillMonitor {
-  /** Asks the hosts which quorum members are up and which faults are active. Keeps the old counts if none answers. */
+  /** Asks the hosts which quorum members are up and which faults are active. Keeps the previous counts if no host answers. */
   readonly refresh: () => Promise<void>
   readonly memberCounts: () => GroupCounts
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
   readonly listBadServices: () => readonly Service[]
-  /** True if every quorum has as many members up as it had members, up or down, before the drill. */
+  /**
+   * True if each quorum is back at its original size: at least as many members are up as the quorum had
+   * in total before the drill.
+   */
   readonly areQuorumsAtFullSize: () => boolean
   readonly groupsHaveMajority: () => boolean
-  /** Returns an abort rule whose quorum has too few members up right now. */
+  /**
+   * A drill can have rules such as "abort if fewer than 2 managers are up". Returns a rule of this kind that applies right now.
+   */
   readonly findViolatedQuorumRule: () => AbortRule | undefined
   /** Returns an abort rule whose condition has held for its full duration, if any. */
   readonly findTriggeredAbortRule: (nowMs: number) => AbortRule | undefined
-  /** Returns the first failure since the latest fault phase injected a fault. */
+  /**
+   * Describes the first failed test request or missing quorum member seen since the most recent fault phase injected its fault.
+   */
   readonly firstProblem: () => string | undefined
 }
 
@@ -141,7 +148,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   }
 }
 
-/** Tracks the first failure after a fault. Each fault phase starts afresh. */
+/** Remembers the first failure seen after a fault was injected. The failure is forgotten when the next fault phase starts. */
 function createProblemTracker({ phases }: Drill) {
   let phase: string | undefined
   let sinceMs = -Infinity
@@ -149,11 +156,11 @@ function createProblemTracker({ phases }: Drill) {
   let first: string | undefined
   return {
     trackEvent(event: DrillEvent, nowMs: number, baseline: GroupCounts | undefined): void {
-      // A resumed drill starts the same phase again, which is no new fault.
+      // Resuming a drill logs 'phase-started' again for the same phase. That must not be mistaken for a new fault phase.
       if (event.kind === 'phase-started' && event.phase !== phase) {
         phase = event.phase
         if (isInjected && phases.some(({ id, kind }) => id === phase && kind === 'fault')) {
-          // A request that still hangs because of an earlier fault does not count either.
+          // Ignore test requests that started before this phase. Such a request may still be hanging because of an earlier fault.
           sinceMs = nowMs
           isInjected = false
           first = undefined
@@ -165,7 +172,7 @@ function createProblemTracker({ phases }: Drill) {
         first ??= `${event.service} fails: ${event.detail ?? 'no reason given'}`
       if (event.kind === 'quorums')
         for (const [name, { up, members }] of Object.entries(event.groups)) {
-          // Expect at least as many members as before the drill. The current count is 0 if the whole cluster is down.
+          // A cluster that is completely down reports 0 members, so expect at least as many members as before the drill.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
           if (up < wanted) first ??= `${name}: ${up} of ${wanted} are up`
         }

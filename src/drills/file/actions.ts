@@ -1,4 +1,4 @@
-// The faults and recoveries of a drill's file.
+// Validates the faults and recovery actions in a drill file, and converts them to the form that the drill engine runs.
 import { parseDurationSeconds } from '../../plan/duration.ts'
 import type { Code } from '../../findings/registry.ts'
 import type { FaultSpec, ProcedureCall } from '../../plan/drill.ts'

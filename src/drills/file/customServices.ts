@@ -1,4 +1,4 @@
-// The parts of a drill that concern the playbook's declared services.
+// Handles the parts of a drill file that refer to custom services: the systemd services under `services:` in the playbook.
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Drill, Phase } from '../../plan/drill.ts'
 import { suggestName } from '../../plan/nearest.ts'
@@ -24,7 +24,9 @@ function listFaultsWithPaths(phases: readonly Phase[]) {
 export const listHostsWithFaults = (phases: readonly Phase[]): readonly string[] =>
   listFaultsWithPaths(phases).flatMap(({ hosts }) => hosts)
 
-/** Reports each `lose-service` fault on a host that has no data folder of that service. */
+/**
+ * A `lose-service` fault takes away a service's data folder. Reports an error if the fault targets a host without such a folder.
+ */
 export function checkServiceFaults(topology: Topology, phases: readonly Phase[]): readonly Finding[] {
   const services = listCustomServices(topology)
   return listFaultsWithPaths(phases).flatMap(({ do: kind, service = '', hosts, path }) => {
@@ -39,7 +41,12 @@ export function checkServiceFaults(topology: Topology, phases: readonly Phase[])
   })
 }
 
-/** Chooses the member on which the drill's client runs: `canaries.from`, or else a member without a fault, or else the first. */
+/**
+ * Chooses the host that sends test requests to a custom service. Among the service's hosts, the order of preference is:
+ * 1. the host that `canaries.from` names in the drill file
+ * 2. a host that the drill does not break
+ * 3. the first host
+ */
 export function resolveServiceClient(
   { canaries = {} }: DrillFile,
   topology: Topology,

@@ -2,7 +2,7 @@ import type { Quorum } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
 
-/** Further words by which people know a quorum. */
+/** Alternative words that a drill file may use to name each quorum, separated by spaces. */
 const synonyms: { readonly [quorum: string]: string } = {
   'swarm raft': 'docker managers',
   'UCP etcd': 'kv',
@@ -17,7 +17,10 @@ export function listQuorumsToMonitor(topology: Topology): readonly Quorum[] {
   ]
 }
 
-/** Returns the quorums that `written` may mean: those whose name or synonyms have all of its words. */
+/**
+ * Finds the quorums that a user's wording may refer to. For example, "managers" matches 'swarm raft'. Every word of `written`
+ * must occur in the quorum's name or synonyms.
+ */
 export function matchQuorumNames(written: string, names: readonly string[]): readonly string[] {
   const words = splitWords(written)
   return names.filter(name => {

@@ -172,7 +172,7 @@ function resolveAbortRules(
   })
 }
 
-/** Warns of rules and objectives on a service that the drill does not test. */
+/** Warns if an abort rule or an objective refers to a service to which the drill sends no test requests. */
 function checkServicesAreTested(
   { guards, objectives }: DrillFile,
   everySeconds: Drill['canaries']['everySeconds'],

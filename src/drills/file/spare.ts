@@ -8,7 +8,9 @@ import type { DrillFile } from '../../playbook/generated/drill.gen.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { resolveCommonKeys, type resolveDrill } from './resolve.ts'
 
-/** Lists the keys that only a drill with faults can use. */
+/**
+ * Lists the keys in the drill file that make sense only when faults are injected, and so are not allowed together with `spare`.
+ */
 function listKeysOfFaultDrill({ phases, canaries, guards, objectives = {} }: DrillFile): readonly string[][] {
   const { rto, rpo, detect } = objectives
   const listOthers = (path: readonly string[], section: object = {}, allowed = '') =>
@@ -24,7 +26,10 @@ function listKeysOfFaultDrill({ phases, canaries, guards, objectives = {} }: Dri
   ]
 }
 
-/** Resolves a drill on spare hosts, whose phases are fixed. */
+/**
+ * Builds a runnable drill from a file with a `spare` section. Such a drill test-restores a backup on spare hosts, and has
+ * built-in phases instead of phases from the file.
+ */
 export function resolveSpareDrill(file: DrillFile, spare: Topology): ReturnType<typeof resolveDrill> {
   const help = "remove it; such a drill measures 'rto.restore' and 'rpo.backup'"
   const findings = listKeysOfFaultDrill(file).map(path =>

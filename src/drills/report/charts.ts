@@ -15,7 +15,7 @@ const TIMELINE_ROW_HEIGHT = 20
 const LABEL_ROW_HEIGHT = 15
 const LABEL_GAP = 4
 const AXIS_HEIGHT = 22
-/** An upper estimate, since the reader's font is not known. */
+/** Width of one character of small text, in pixels. A generous estimate, since we do not know which font the browser will use. */
 const SMALL_CHARACTER_WIDTH = 6.8
 
 /** Maps time to x coordinates. All charts use the same scale so that they line up. */
@@ -40,7 +40,7 @@ function createTimeScale({ startedAt, endedAt }: DrillReport, width: number): Ti
   }
 }
 
-/** Draws a row for each milestone, and below them a bar for each phase. */
+/** Draws the drill's timeline: one row per milestone (such as "fault detected"), followed by one bar per phase. */
 export function renderTimelineChart(report: DrillReport, width: number): string {
   const scale = createTimeScale(report, width)
   const milestones = listMilestones(report)
@@ -136,7 +136,7 @@ export function renderTopologyChart({ hosts, overview, faults }: DrillReport, wi
   return renderPictureSvg(buildPicture(named, overview, marks), width)
 }
 
-/** Draws rows of the given height between the labels of the major milestones and the time axis. */
+/** Wraps the rendered `rows` in a chart, with labels for the major milestones at the top and a time axis at the bottom. */
 function renderTimeChart(
   title: string,
   report: DrillReport,
@@ -163,7 +163,9 @@ function renderTimeChart(
   return wrapSvg(title, scale.right + RIGHT_MARGIN, bottom + AXIS_HEIGHT, body)
 }
 
-/** Puts each label beside its line, one row below all earlier labels that reach that far. */
+/**
+ * Positions each milestone's label next to its vertical line. A label that would overlap earlier labels moves to the row below.
+ */
 function placeMilestoneLabels(report: DrillReport, scale: TimeScale) {
   const placed: { label: string; x: number; end: number; row: number }[] = []
   for (const { label, at } of listMilestones(report).filter(({ isMajor }) => isMajor)) {
@@ -194,7 +196,9 @@ const TICK_STEPS_SECONDS = [
 ]
 const MIN_TICK_DISTANCE = 60
 
-/** Lists the ticks of the time axis, at round times from the report's origin. */
+/**
+ * Lists the ticks of the time axis, at round intervals counted from the first fault (or from the start, if there was no fault).
+ */
 function listTicks(report: DrillReport, { x, from, to, left, right }: TimeScale) {
   const minStepSeconds = ((to - from) / 1000) * Math.max(MIN_TICK_DISTANCE / (right - left), 1 / 10)
   const wholeDaysSeconds = Math.ceil(minStepSeconds / (24 * HOUR)) * 24 * HOUR

@@ -6,7 +6,10 @@ import { formatDuration, formatUtcTime, pluralize } from '../../views/layout.ts'
 export const formatObjectiveStatus = (met: boolean | null): string =>
   met === null ? 'unknown' : met ? 'met' : 'MISSED'
 
-/** Picks the fields that every format must carry, so that a simulation cannot pass for a real test. */
+/**
+ * Picks the fields that say how the drill was run. Every report format must include them, so that nobody mistakes a
+ * simulation for a real test.
+ */
 export function pickDrillConditions({ mode, simulated, setting, detectedBy }: DrillReport) {
   return { mode, simulated, setting, ...(detectedBy !== undefined && { detectedBy }) }
 }
@@ -17,7 +20,10 @@ const headlinePrefixes: { readonly [mode in DrillReport['mode']]?: string } = {
   rehearse: 'Rehearsal: ',
 }
 
-/** Returns the drill's title. A drill that broke nothing real says so first, so that it cannot pass for one that did. */
+/**
+ * Returns the drill's title. A drill that broke no real hosts gets a prefix such as "Rehearsal: ", so that nobody
+ * mistakes it for a real test.
+ */
 export function formatDrillHeadline({ mode, title }: DrillReport): string {
   return `${headlinePrefixes[mode] ?? ''}${title}`
 }
@@ -54,7 +60,7 @@ export function describeDrillResult(report: DrillReport): string {
     : 'completed; an objective could not be measured'
 }
 
-/** Explains why a drill that has ended has no measurements. Returns undefined if it may have broken something. */
+/** If the drill ended without breaking anything, returns a sentence that explains why there are no measurements. */
 export function explainWhyNothingWasMeasured(report: DrillReport): string | undefined {
   const { mode, outcome, figures, phases, faults } = report
   if (outcome === 'not ended' || figures.restore) return undefined
@@ -66,7 +72,10 @@ export function explainWhyNothingWasMeasured(report: DrillReport): string | unde
   return 'No fault was injected, so nothing was broken or measured.'
 }
 
-/** Lists the findings for people. If nothing was measured, those that only repeat this are left out. */
+/**
+ * Lists the problems to show in a human-readable report. If the drill measured nothing, the report already says so, and entries
+ * such as "this objective was not measured" are omitted.
+ */
 export function listFindingsToShow(report: DrillReport): readonly string[] {
   if (explainWhyNothingWasMeasured(report) === undefined) return report.findings
   const repetitions = [
@@ -79,7 +88,7 @@ export function listFindingsToShow(report: DrillReport): readonly string[] {
 export interface Milestone {
   readonly label: string
   readonly at: string
-  /** True for the few milestones that every chart marks. */
+  /** True for important milestones, such as "fault injected", which are marked in every chart that has a time axis. */
   readonly isMajor: boolean
 }
 
@@ -104,7 +113,7 @@ export function listMilestones({ figures }: DrillReport): readonly Milestone[] {
     .toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
 }
 
-/** Returns the time from which a report counts: the first fault, or the start of a drill without one. */
+/** Returns time zero of the report: the time of the first fault, or the drill's start if no fault was injected. */
 export const getTimeOrigin = ({ figures, startedAt }: DrillReport): string => figures.faultAt ?? startedAt
 
 export function formatTimeSinceOrigin(report: DrillReport, at: string): string {
@@ -112,7 +121,7 @@ export function formatTimeSinceOrigin(report: DrillReport, at: string): string {
   return `${seconds < 0 ? '-' : '+'}${formatDuration(Math.abs(seconds))}`
 }
 
-/** Says for each service what its test client saw. */
+/** Summarizes the test requests to each service, as in "3 of 40 requests failed". */
 export function listClientResults({
   figures,
 }: DrillReport): readonly (readonly [service: string, result: string])[] {

@@ -17,10 +17,12 @@ export interface DrillDisplay {
 }
 
 const REDRAW_MS = 100
-/** Leaves the rest of the screen to the log. */
+/** Maximum height of the live progress display, so that the log above it stays visible. */
 const MAX_FRAME_ROWS = 14
 
-/** Wraps the lines that a terminal would break inside a word. In a file or a pipe, each event stays on one line. */
+/**
+ * On a terminal, wraps long lines at word boundaries. Output to a file or a pipe is not wrapped, so each event stays on one line.
+ */
 export function wrapForTerminal(text: string, { terminal }: Pick<Io, 'terminal'>): string {
   const width = terminal?.stream.columns ?? 0
   if (width === 0) return text

@@ -38,7 +38,8 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         titlesByStep = new Map(event.steps.map(planned => [planned.step, formatTitleWithHost(planned)]))
         return
       case 'step-done': {
-        // Undoing a fault is not part of any phase's plan, so it has no title here. Its 'fault' event is logged instead.
+        // Steps that undo a fault are not in any phase's plan, so they have no title and are not logged here. The 'fault'
+        // case below logs the undo.
         const title = titlesByStep.get(event.step)
         return event.how === 'already' || title === undefined ? undefined : log(`   done: ${title}`)
       }

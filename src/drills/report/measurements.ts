@@ -8,20 +8,23 @@ interface Figure {
   readonly seconds: number | null
   /** True if the real value may be higher. */
   readonly isLowerBound?: boolean
-  /** What the figure measures, or the observations on which it rests. */
+  /** Explains the value, either by saying what is measured or by giving the underlying counts. */
   readonly note: string
-  /** True if the note reports observations, which are worth showing even without a value. */
+  /** True if `note` contains results, such as a count of lost writes. The measurement is then shown even if `seconds` is null. */
   readonly hasObservations?: boolean
 }
 
-/** A figure of a drill, with the objective that the drill sets for it. */
+/** A measured value, such as the recovery time, together with the drill's target for that value. */
 export interface Measurement extends Figure {
   readonly objective?: ObjectiveResult
 }
 
 export const RTO_AND_RPO = 'RTO: time to recover; RPO: how much recent data may be lost'
 
-/** Lists each figure once: first those with an objective, then the others that could be measured. */
+/**
+ * Lists the drill's measurements without duplicates. Measurements that have a target come first. A measurement without a target
+ * is omitted if it has no result.
+ */
 export function listMeasurements(report: DrillReport): readonly Measurement[] {
   const { figures, objectives } = report
   const all = figures.restore ? listRestoreFigures(figures.restore) : listRecoveryFigures(report)
@@ -99,7 +102,10 @@ function listRecoveryFigures({ figures, detectedBy }: DrillReport): readonly Fig
   ]
 }
 
-/** Also counts the writes from before the fault, because the RPO rests on them and there may be only one. */
+/**
+ * Describes how many test writes were lost. Also says how many writes happened before the fault, because the RPO (recovery point)
+ * is computed from these writes, and there may have been just one.
+ */
 function describeLostWrites({ of, before, after, lost, unknown }: DataLossMetrics): string {
   const [noun, plural] = WRITE_NOUNS[of]
   const written = pluralize(before + after, noun, plural)

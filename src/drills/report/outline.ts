@@ -27,13 +27,13 @@ import {
 import { formatDuration } from '../../views/layout.ts'
 
 export interface DrillSection extends Section {
-  /** Chart above the blocks, in formats that can show one. */
+  /** The chart to draw at the top of the section, if the report format supports charts. */
   readonly chart?: 'trend' | 'timeline' | 'canary' | 'quorum' | 'topology'
-  /** Takes the place of the chart in formats that cannot show one. */
+  /** Text that replaces the chart if the report format does not support charts. */
   readonly chartAsText?: Block
 }
 
-/** Builds the report that the Markdown and HTML formats share. Each shows the charts in its own way. */
+/** Builds the document that both the Markdown and the HTML report render. Each format passes `withChart` to add the charts. */
 export function buildDrillDocument(
   report: DrillReport,
   withChart: (section: DrillSection) => Section,
@@ -41,7 +41,7 @@ export function buildDrillDocument(
   return {
     title: formatDrillHeadline(report),
     result: describeDrillResult(report),
-    // A simulation proves nothing about real hosts, so its success is not green.
+    // A simulation proves nothing about real hosts, so do not show a simulated drill as passed (in green).
     passed: report.simulated && report.passed === true ? undefined : report.passed,
     introduction: [...listInterventions(report), describeDrillCircumstances(report)],
     sections: buildDrillOutline(report).map(withChart),
@@ -82,7 +82,10 @@ function buildDrillOutline(report: DrillReport): readonly DrillSection[] {
   return sections.filter(candidate => candidate !== false)
 }
 
-/** A drill on spare hosts has no test clients, so its report begins with the restored data. */
+/**
+ * Builds the sections with the results. A test restore on spare hosts sends no test requests, so its first section is "What was
+ * restored" instead of "What clients saw".
+ */
 function buildResultSections(report: DrillReport): readonly DrillSection[] {
   const clients = listClientResults(report).map(([service, result]) => `${service}: ${result}`)
   const proofs = (report.proofs ?? []).map(({ part, ok, detail }) => [

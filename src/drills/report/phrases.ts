@@ -29,10 +29,13 @@ const modeDescriptions: { readonly [mode in Drill['mode']]: string } = {
   live: 'full test on the cluster itself',
 }
 
-/** Starts the title of a drill that runs in a sandbox. */
+/** Prefix for the title of a drill that runs in a sandbox, where all hosts are simulated. */
 export const SANDBOX_TITLE_PREFIX = '[sandbox] '
 
-/** Says what a drill ran on. A drill in a sandbox keeps its mode, such as 'live', and is known by its title. */
+/**
+ * Describes where a drill ran, and whether the hosts were simulated. A drill in a sandbox has simulated hosts even though its
+ * mode may be 'live', so we recognize it by the prefix of its title.
+ */
 export function describeDrillSetting({ mode, title, spare }: Pick<Drill, 'mode' | 'title' | 'spare'>) {
   const isSimulatedMode = mode === 'rehearse' || mode === 'tabletop'
   const isOnSpareHosts = spare !== undefined && (mode === 'isolated' || mode === 'live')
@@ -43,11 +46,14 @@ export function describeDrillSetting({ mode, title, spare }: Pick<Drill, 'mode' 
 }
 
 /**
- * Names who noticed a fault. The journal's word 'monitor' is replaced, since readers would take it for their own alerting system.
+ * Formats who detected a fault. The journal stores 'monitor' when the drill detected the fault itself. We reword that, because
+ * users would think that it means their own monitoring system.
  */
 export const nameDetector = (by: string): string => (by === 'monitor' ? "the drill's own polling" : by)
 
-/** Says how to read the figures of a drill with several fault phases. Returns nothing for any other drill. */
+/**
+ * If the drill has several fault phases, returns a note on how to interpret its measurements. Otherwise returns an empty list.
+ */
 export function explainSeveralFaults(phases: readonly { readonly kind: string }[]): readonly string[] {
   const count = phases.filter(({ kind }) => kind === 'fault').length
   if (count < 2) return []
@@ -56,7 +62,7 @@ export function explainSeveralFaults(phases: readonly { readonly kind: string }[
   ]
 }
 
-/** Names a fault and its hosts, with the user's own commands. */
+/** Describes a fault, as in "stop-engine on m1, m2". For a user-defined fault, appends the commands that cause and undo it. */
 export function describeFault({ do: kind, hosts, run, undo }: FaultSpec): string {
   const commands = run === undefined ? '' : `: \`${run.trim()}\`, undone by \`${undo?.trim()}\``
   return `${kind} on ${hosts.join(', ')}${commands}`

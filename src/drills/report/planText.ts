@@ -20,7 +20,7 @@ interface PhasePreview extends PhaseSummary {
   readonly seconds: number | null
   readonly words: readonly string[]
   readonly steps: readonly (Pick<Step, 'id' | 'host' | 'title'> & { readonly runs: boolean })[]
-  /** For each quorum, how many members are up at the end of the drill phase, and the fewest up during the phase. */
+  /** For each quorum: its size, the number of members up after this phase (`up`), and the minimum during the phase (`lowest`). */
   readonly groups: {
     readonly [name: string]: { readonly lowest: number; readonly up: number; readonly members: number }
   }
@@ -38,11 +38,11 @@ export interface DrillPlanReport {
   readonly phases: readonly PhasePreview[]
   readonly noReturn?: { readonly phase: string; readonly why: string }
   readonly expected: DrillMetrics
-  /** What the simulation could not tell, and took for granted. */
+  /** The assumptions that the simulation made wherever it could not predict what real hosts would do. */
   readonly assumed?: readonly string[]
   /** The reason why the simulated run did not finish, if it did not. */
   readonly stopped?: string
-  /** The advice that goes with `stopped`. */
+  /** If the simulated run did not finish: a hint on what the user can do about it. */
   readonly help?: string
 }
 

@@ -95,7 +95,10 @@ export interface DrillReport extends DrillRecords, DrillIdentity {
     readonly on: string
     readonly undone?: string
     readonly by?: string
-    /** True if a timer or a person undid the fault before the recovery ended, which invalidates the measurements. */
+    /**
+     * True if a host's timer or a person undid the fault before the recovery had finished. The drill's
+     * measurements are then invalid.
+     */
     readonly early?: true
   }[]
   readonly groups: {

@@ -13,7 +13,10 @@ const BAR_HEIGHT = 80
 const BAR_WIDTH = 28
 const MIN_COLUMN_WIDTH = 58
 
-/** Draws a panel for each RTO and RPO of the last run: a bar for each run that fits, and the objective as a line. */
+/**
+ * Draws one bar chart for each RTO or RPO objective of the latest run. A chart has one bar per run, for as many recent runs as
+ * fit the width, and a line for the target.
+ */
 export function renderTrendChart(runs: readonly Run[], width: number): string {
   const objectives = runs.at(-1)?.objectives.filter(({ objective }) => /^R[TP]O /.test(objective)) ?? []
   if (runs.length < 2 || objectives.length === 0) return ''
