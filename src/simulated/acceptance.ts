@@ -52,7 +52,10 @@ function simulateCreateRepository(
   return exit(0)
 }
 
-/** Returns a replica that a load balancer reports as up, or any healthy replica if no load balancer exists. */
+/**
+ * Picks the DTR replica that would get a client's request: a replica that a load balancer considers up, or any healthy replica if
+ * there is no load balancer.
+ */
 function findReplicaIdThatServesClients(simulation: Simulation, dtr: SimulatedDtr): string | undefined {
   const balancers = listBalancerHosts(simulation)
   const replicas = Object.entries(dtr.members)

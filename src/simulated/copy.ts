@@ -50,7 +50,7 @@ function simulateLook(simulation: Simulation, host: string, [cluster, names = ''
   ]
   return exitWithLines([
     ...['eth0', 'eth1'].map(device => `address ${getIpAddress(simulation, host, device)}`),
-    // No resolver knows this domain [RFC 2606].
+    // Names that end in `.invalid` never resolve (RFC 2606).
     ...names
       .split(' ')
       .filter(name => name.endsWith('.invalid'))

@@ -1,4 +1,7 @@
-/** Simulates a declared service from its declaration: a member is healthy while its units run, and enough others' do. */
+/**
+ * Simulates a custom service (from `services:` in the playbook). A member counts as healthy while its systemd units are running,
+ * provided that enough other members are running too.
+ */
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'

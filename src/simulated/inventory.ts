@@ -14,13 +14,16 @@ import { resolveStorageName, simulateRegistryHttpStatus, getLoadedRegistryConfig
 import { getSimulatedStore, listSimulatedImages } from './state/storage.ts'
 
 type TagLines = readonly (readonly [tag: string, line: string])[]
-/** The number is the HTTP status with which a registry refuses to list its tags; 0 if it does not answer. */
+/** A registry's tags, or the HTTP status if listing the tags failed. The status is 0 if the registry did not respond. */
 type TagsOrHttpError = TagLines | number
 
 const END_OF_FULL_LIST = 'end'
 const END_OF_SAMPLE = 'sampled'
 
-/** Simulates the scripts that list and pull the tags of a registry, and that read the note of a loss. */
+/**
+ * Simulates the scripts that list and pull a registry's tags, and the script that reads the file in which
+ * runbook records lost images.
+ */
 export const inventorySimulator: Simulator = (line, host, simulation) => {
   const { name, args = [] } = parseScriptCall(line) ?? {}
   if (name === 'runbook-loss-note')

@@ -3,7 +3,10 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import { LOGS_SCRIPT_NAME } from '../products/logs.ts'
 import type { Simulator } from '../simulator/simulation.ts'
 
-/** Simulated programs log nothing. `shared.logs` has rows as `SOURCE TIME TEXT` by host and by unit or filter. */
+/**
+ * Simulates reading logs. Simulated programs write no logs, but tests can put lines of the form `SOURCE TIME TEXT` into
+ * `shared.logs`, keyed by host and then by systemd unit or container filter.
+ */
 export const logsSimulator: Simulator = (line, host, { shared, clockMs }) => {
   const { name, args: [, , unit, filter] = [] } = parseScriptCall(line) ?? {}
   if (name !== LOGS_SCRIPT_NAME) return undefined

@@ -44,7 +44,7 @@ const PORT_NUMBER = /(?<=[\s:=])\d{1,5}(?![^\s";])/g
 /** Guesses which ports the running systemd units listen on, from the numbers in their command lines or settings, as in `httpd -p 80`. */
 function listPortsOfActiveSystemdUnits(host: string, simulation: Simulation): readonly number[] {
   const { services } = getOsState(simulation, host)
-  // A balancer keeps the ports that it has loaded, whatever becomes of its file.
+  // A running load balancer listens on the ports in the configuration that it loaded, even if the file has changed since.
   const balancer = findRunningBalancer(simulation, host)
   const loaded = balancer && { [balancerPrograms[balancer.kind].paths.config]: { content: balancer.config } }
   return Object.entries({ ...simulation.hosts[host]?.files, ...loaded }).flatMap(([path, { content }]) => {

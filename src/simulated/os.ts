@@ -122,7 +122,7 @@ function findSimulatedUnit(simulation: Simulation, host: string, name: string): 
   const isInstalledByPackage = unit !== undefined && !unit.written
   if (isInstalledByPackage) return unit
   const unitFile = readUnitFile(simulation, host, name)
-  // systemd still reports a running unit after its file is deleted.
+  // If a unit's file is deleted while the unit is running, systemd still reports the unit.
   if (unitFile === undefined) return unit?.active ? unit : undefined
   const { active = false, enabled = false } = unit ?? {}
   const unitFromFile: SystemdUnit = { active, enabled, written: true }

@@ -1,4 +1,7 @@
-/** Simulates the identity of a declared service, its cold start, and changes of its members. */
+/**
+ * Simulates the scripts that manage the cluster of a custom service (from `services:` in the playbook). They read the cluster's
+ * id, start the cluster when all members are down, and add or remove members.
+ */
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
@@ -51,7 +54,8 @@ export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
       const numbers = positions.map(position => (position === 'empty' ? -1 : Number(position)))
       if (positions.includes('healthy') || numbers.indexOf(Math.max(...numbers)) + 1 !== Number(word)) break
       setActive(true)
-      // The list of members is part of the data, so a cluster without any begins with the declared ones.
+      // A service stores its member list with its data. If no member has data, the new cluster starts
+      // with the playbook's members.
       if (Math.max(...numbers) === -1) setMembers(simulation, cluster, cluster.addresses)
       state[`founder of ${name}`] = true
       simulation.shared[getLeftOutKey(name)] = listAbsentHosts(simulation)
@@ -70,7 +74,10 @@ export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
   return exit(0)
 }
 
-/** @param expectedId set if the id is to be noted */
+/**
+ * @param expectedId if given, the id is checked against this value and saved in a file on the host.
+ * Otherwise the id is just read.
+ */
 function simulateReadingOrSavingClusterId(
   simulation: Simulation,
   host: string,
@@ -83,10 +90,11 @@ function simulateReadingOrSavingClusterId(
   const isOnlyReading = expectedId === undefined
   if (isOnlyReading) return exit(0, `${id ?? ID_OF_EMPTY_MEMBER}\n${files[path]?.content ?? ''}`)
   if (id !== Number(expectedId)) return exit(1, '', 'this member belongs to another cluster\n')
-  // Later clusters have higher ids, so the id also serves as the time.
+  // The file holds the id and the time of saving. Newer clusters have higher ids, so we can use the id as a fake time.
   const savedAtSeconds = id
   files[path] = { content: `${id} ${savedAtSeconds}\n`, mode: '0644' }
-  // A query must change nothing, so the simulated service stores what it has become only now.
+  // Read-only queries must not change the simulation, so they compute the cluster id without storing it. This script may write,
+  // so we store the id and the member list here.
   const units = cluster.units.join(' ')
   Object.assign(state, { [getClusterIdKey(units)]: id, [getDataLostKey(units)]: false })
   simulation.shared[getClusterIdKey(units)] = id

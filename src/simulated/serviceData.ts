@@ -1,4 +1,7 @@
-/** Simulates the data of a declared service: a folder has some from the first start of its units until a fault or a restore empties it. */
+/**
+ * Simulates the data folder of a custom service (from `services:` in the playbook). The folder counts as filled from the
+ * service's first start until a drill's fault or a restore empties it.
+ */
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
@@ -23,7 +26,7 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
   const progressPath = `${RESTORES_DIR}/${name}`
   const closedPath = getClosedPortsPath(name)
   const keys = getServiceKeys(simulation, name)
-  // A service has one row of its own, beside its clients' keys.
+  // The simulated database has one row per key that test clients wrote, plus one row that the service creates itself.
   const rows = keys.length + 1
   const recordRestoreProgress = (progress: string) => {
     files[progressPath] = { content: `${id} ${progress}\n`, mode: '0644' }

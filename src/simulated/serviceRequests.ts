@@ -1,4 +1,4 @@
-// The requests that change services (`SEND_REQUESTS`), on a simulated swarm.
+// Applies Docker API requests that create, update or remove services to a simulated swarm. The real script is `SEND_REQUESTS`.
 import { exit } from '../os/exit.ts'
 import { digest } from '../plan/canonical.ts'
 import type { Exit } from '../plan/exit.ts'
@@ -12,7 +12,10 @@ import type { SimulatedService } from './state/stacks.ts'
 
 const versions = new WeakMap<ServiceSpec, number>()
 
-/** A version follows from the spec. A counter would tell simulations apart that differ only in how they came about. */
+/**
+ * Derives a service's version from a hash of its spec. With a counter, two simulations that reached the same state through
+ * different numbers of updates would compare as different.
+ */
 export function getVersion({ spec }: SimulatedService) {
   return { Index: versions.getOrInsertComputed(spec, () => Number.parseInt(digest(spec).slice(0, 8), 16)) }
 }
@@ -21,7 +24,10 @@ export function findService({ stacks = {} }: SimulatedSwarm, name = ''): Simulat
   return Object.values(stacks).find(({ services }) => name in services)?.services[name]
 }
 
-/** Splits lines at their first blanks, since a spec may have more. */
+/**
+ * Splits each line at spaces into `count` fields. The last field takes the rest of the line, since a
+ * JSON spec may contain spaces.
+ */
 export function splitLinesIntoFields(text: string, count: number): readonly (readonly string[])[] {
   const lines = text.split('\n').filter(Boolean)
   return lines.map(line => line.split(' ')).map(words => [...words.splice(0, count - 1), words.join(' ')])
@@ -37,10 +43,10 @@ export function applyServiceRequests(lines: string, swarm: SimulatedSwarm, simul
       return exit(OUTDATED_CODE, '', `Error response from daemon: ${name}: update out of sequence\n`)
     const spec = JSON.parse(text) as ServiceSpec
     const { services } = ensureStackState(swarm, spec.Labels?.[STACK_LABEL])
-    // A task stays on its node when its pin is taken off.
+    // When the constraint that ties a service to one node is removed, the running task stays on that node.
     const [task] = old && findPin(old.spec) ? listTasks(old, swarm, simulation) : []
     const firstOn = findPin(spec) ?? swarm.nodes[task?.NodeID ?? '']?.hostname ?? old?.firstOn
-    // A service without tasks has no update that could fail.
+    // An update cannot fail if the service has 0 replicas before or after the update. In that case, treat the service as new.
     const hasTasks = [old?.spec, spec].every(one => one?.Mode.Replicated?.Replicas !== 0)
     services[name] = {
       ...updateService(hasTasks ? old : undefined, spec, simulation),

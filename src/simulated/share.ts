@@ -15,7 +15,7 @@ import {
   updateStorageHost,
 } from './state/storage.ts'
 
-/** Simulates the scripts that look after a storage folder which each host mounts. */
+/** Simulates the scripts that check, mount and repair the shared image folder, which every registry host mounts. */
 export const shareSimulator: Simulator = (line, host, simulation) => {
   const { name, args = [] } = parseScriptCall(line) ?? {}
   const [first = '', cluster = ''] = args
@@ -50,7 +50,10 @@ export const shareSimulator: Simulator = (line, host, simulation) => {
 
 const nameLocalStore = (folder: string, host: string): string => `path:${folder}@${host}`
 
-/** The simulation keeps the layers of DTR's images with their tags. */
+/**
+ * Lists the DTR images whose layers are in `store`. The simulation has no layer files: each tag lists the
+ * stores that hold its layers.
+ */
 function listDtrImagesIn(simulation: Simulation, store: string) {
   return Object.values(getSimulatedDtr(simulation)?.tags ?? {}).filter(({ stores }) => stores.includes(store))
 }
@@ -87,7 +90,10 @@ function simulateReadShare(simulation: Simulation, host: string, folder: string,
   return exit(0, [...markers.map(file => `sees ${file.slice(prefix.length)}`), ...lines, 'end\n'].join('\n'))
 }
 
-/** Simulated files have no times, so the share's version of a tag counts as the later one. */
+/**
+ * Simulates moving images from a host's local disk to the shared storage. If both places have the same tag, the shared storage
+ * wins, because simulated files have no timestamps to compare.
+ */
 function simulateRescue(simulation: Simulation, host: string, folder: string): Exit {
   const [local, share] = [nameLocalStore(folder, host), resolveFolderStore(simulation, host, folder)]
   const { files } = getSimulatedStore(simulation, local)

@@ -1,4 +1,4 @@
-// Answers a simulated swarm's queries about the services, networks, images and external objects of stacks.
+// Simulates the queries that read the services, networks and images of stacks, and the external objects that stacks refer to.
 import type { Simulation } from '../simulator/simulation.ts'
 import { getImages, mayHaveHandMadeSetup } from './stackTasks.ts'
 import type { SimulatedSwarm } from './state/docker.ts'
@@ -40,7 +40,10 @@ export const formatServices = (stacks: readonly SimulatedStack[]): string =>
     stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),
   )
 
-/** A simulated swarm has every external secret and config but those in `shared.absentObjects`. */
+/**
+ * True if the swarm has an object that a stack declares as `external`. Every secret and config is assumed to exist, unless a test
+ * lists it in `shared.absentObjects`.
+ */
 export function hasExternalObject(
   kindAndName: string,
   swarm: SimulatedSwarm,
@@ -52,7 +55,10 @@ export function hasExternalObject(
   return !missingSecretsAndConfigs.includes(kindAndName)
 }
 
-/** Hosts that stand for real ones also have the networks that their services use, which may have been created by hand. */
+/**
+ * True if the network exists. When the simulation models an existing cluster, an administrator may have created networks by hand,
+ * so we also assume that every network which a service uses exists.
+ */
 function hasNetwork(name: string, swarm: SimulatedSwarm, simulation: Simulation): boolean {
   const isSimulated = listNetworks(swarm).some(({ Name }) => Name === name)
   return isSimulated || (mayHaveHandMadeSetup(simulation) && isAnyServiceAttachedToNetwork(name, swarm))

@@ -1,4 +1,4 @@
-// The records of a stack's releases, on simulated hosts.
+// Simulates the release history of a stack. Each deployment is a numbered release, which runbook records in swarm configs.
 import { gzipSync } from 'node:zlib'
 import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
 import { RETAINED_RELEASES, RUN_LABEL } from '../products/stacks/scripts.ts'
@@ -48,7 +48,7 @@ export function recordReleaseOutcome(
   records[`${release}_${outcome}`] ??= record
 }
 
-/** @param record has the command as its text */
+/** @param record the entry to add to the stack's release history. Its `text` is the command. */
 export function runBeforeReleaseCommandOnce(
   stack: SimulatedStack,
   commandIndex: string,

@@ -1,4 +1,5 @@
-// The updates and tasks of simulated services. Tasks start after a few seconds on the nodes that fit; resources do not count.
+// Simulates service updates and the resulting tasks. Tasks start after a few seconds on the nodes that meet the placement
+// constraints. CPU and memory requirements are ignored.
 import { canonicalJson } from '../plan/canonical.ts'
 import { meetsConstraints, parseConstraint } from '../products/stacks/compose/placement.ts'
 import { PIN, type ServiceSpec } from '../products/stacks/compose/spec.ts'
@@ -8,7 +9,7 @@ import { getSwarms, isNodeUp, type SimulatedSwarm } from './state/docker.ts'
 import type { SimulatedImages, SimulatedService } from './state/stacks.ts'
 
 const TASKS_START_AFTER_MS = 8_000
-/** Number of ended tasks that a swarm keeps beside the present one in each slot. */
+/** Number of finished tasks that a swarm keeps in the history of each replica, in addition to the current task. */
 const TASK_HISTORY = 4
 const ERRORS: { readonly [behaviour: string]: string } = {
   missing: 'No such image',
@@ -26,8 +27,8 @@ const getBehaviour = (spec: ServiceSpec, simulation: Simulation): string =>
 const isSame = (a: object, b: object): boolean => canonicalJson(a) === canonicalJson(b)
 
 /**
- * True if only the service's own labels, its `UpdateConfig` or its placement change, and the tasks' nodes still fit. A swarm then restarts none
- * (swarmkit's `IsTaskDirty`).
+ * True if a swarm would apply this update without restarting any task (see `IsTaskDirty` in SwarmKit). That holds for changes to
+ * the service's labels and `UpdateConfig`, and for placement changes that the current nodes still satisfy.
  */
 function updateRestartsNoTask(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
   const Placement = spec.TaskTemplate.Placement ?? {}
@@ -43,8 +44,9 @@ function updateRestartsNoTask(old: SimulatedService, spec: ServiceSpec, simulati
 }
 
 /**
- * Gives a service a spec. As on a real swarm, any update clears a pause, also one with the same spec, and goes on until a new task
- * ends. A real swarm takes the outdated tasks in any order; here the healthy ones come first, which is the worst case.
+ * Updates a service to `spec`. As on a real swarm, every update resumes a paused rollout, even if the spec is unchanged. The
+ * rollout then continues until one of the new tasks exits.
+ * A real swarm replaces outdated tasks in any order. We replace the healthy tasks first, which is the worst case.
  */
 export function updateService(
   old: SimulatedService | undefined,
@@ -83,7 +85,8 @@ export function listTasks(
   simulation: Simulation,
 ): readonly Task[] {
   const { Placement: { Constraints, MaxReplicas = Infinity } = {}, RestartPolicy } = spec.TaskTemplate
-  // Hosts that stand for real ones may have labels that were set by hand, so a constraint that none meets is taken as met.
+  // When the simulation models an existing cluster, the real nodes may have labels that were set by hand and that we do not know.
+  // So we ignore a constraint that no simulated node meets.
   const constraints = Constraints?.filter(
     one =>
       !mayHaveHandMadeSetup(simulation) ||

@@ -1,4 +1,4 @@
-// The scripts for stacks, on simulated hosts.
+// Simulates the scripts that deploy, inspect and roll back Docker stacks.
 import { CAUSE_PREFIX } from '../plan/failureCause.ts'
 import { dirname, join } from 'node:path'
 import type { CommandLine } from '../hosts/commandLine.ts'
@@ -61,7 +61,7 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
 
 type UndoSnapshots = NonNullable<ReturnType<typeof readSimulatedHostState>['undo']>
 
-/** The specs that are saved for an undo before a stack's first deployment. */
+/** Before each deployment, runbook saves the service specs for a rollback. This is the saved value for a new stack. */
 const NO_SERVICES = '{}'
 const ARGS_OF_TASKS_SCRIPT = 3
 
@@ -249,7 +249,10 @@ function readSpecsSavedForUndo({ simulation, host }: Call, undoPath: string): re
   return Object.values(JSON.parse(specsByName) as ServiceSpec[])
 }
 
-/** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
+/**
+ * Simulates the query that reads an earlier deployment of a stack for a rollback. Objects declared as `external` are assumed to
+ * exist, so the only secrets and configs that can be missing are the ones that runbook created.
+ */
 function describeRetainedRelease({ swarm, args: [name = '', release = ''] }: Call): Exit {
   const stack = readStackState(swarm, name)
   const templates = readRetainedSpecs(stack, release).map(spec => spec.TaskTemplate)
@@ -401,12 +404,13 @@ function updateServices(
 }
 
 /**
- * Answers a drill's request to a URL: every service that publishes its port must have a running task, and so must those that keep
- * its stack's data. If none publishes it, something stands in front, and all services that publish a port count.
+ * Simulates a drill's test request to a URL. Every service that publishes the URL's port needs a running task, as do the
+ * services that store data in the same stack. If no service publishes the port, we assume a proxy in front and check all
+ * services that publish any port.
  */
 export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
   const { hostname, port, protocol } = new URL(url)
-  // The swarm of a copy on spare hosts is out of sight.
+  // If a backup was restored on spare hosts, ignore their swarm: this client cannot reach those hosts.
   const swarms = Object.values(getSwarms(simulation)).filter(
     ({ nodes }) =>
       !simulation.shared['islands'] ||

@@ -1,4 +1,5 @@
-// Lists, saves and creates the services, networks and configs of a simulated swarm, whoever has made them.
+// Simulates the scripts that list, back up and recreate a swarm's services, networks and configs, including objects
+// that runbook did not create.
 import { exit } from '../os/exit.ts'
 import type { Exit } from '../plan/exit.ts'
 import { NOT_BACK } from '../findings/restore.ts'
@@ -11,7 +12,7 @@ import { formatNetworks, formatNodes, formatServices, listNetworks } from './sta
 import type { SimulatedSwarm } from './state/docker.ts'
 import { unpackTextTar } from './state/textTar.ts'
 
-/** A config or secret has its name as its id. */
+/** Lists the swarm's objects. In the simulation, the id of a config or secret is the same as its name. */
 function listObjectLines(swarm: SimulatedSwarm): readonly string[] {
   const { configs, secrets = [], stacks = {} } = swarm
   const format = (object: string, labels = ''): string =>

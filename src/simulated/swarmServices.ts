@@ -1,4 +1,4 @@
-// The queries about all services of a swarm, on simulated hosts.
+// Simulates the queries that list all services and tasks of a swarm, regardless of their stack.
 import { exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { BROKEN_MARK, BROKEN_WARNING } from '../products/maintenance/nodeOutage.ts'

@@ -1,4 +1,5 @@
-// The volumes that simulated tasks use. Tasks follow from the services, so a volume is stored only once something acts on it.
+// Finds the volumes that simulated tasks use. Tasks are not stored but computed from the service specs, and so are their volumes.
+// A volume is added to the stored state the first time that a command acts on it.
 import { mayHoldData, nameMount } from '../products/volumes/folders.ts'
 import type { Simulation } from '../simulator/simulation.ts'
 import { listTasks } from './stackTasks.ts'
@@ -14,7 +15,7 @@ import type { SimulatedService } from './state/stacks.ts'
 
 type SimulatedVolume = EngineState['volumes'][string]
 
-/** A service sets an empty volume up, as a database does. */
+/** Creates a volume with a single file, `setup`. That file imitates how a database initializes an empty volume. */
 export const newVolume = (bornMs: number): SimulatedVolume => ({
   driver: 'local',
   options: {},
@@ -67,7 +68,9 @@ export function letVolumesOutliveTheirTasks(simulation: Simulation): void {
     ensureEngineState(simulation, host).volumes[name] ??= newVolume(bornMs)
 }
 
-/** Returns the files of a volume as its service sees them, or undefined if no task serves with it. */
+/**
+ * Returns the files in a volume, provided that a running task of its service has the volume mounted. Otherwise returns undefined.
+ */
 export function openVolumeThroughItsService(
   simulation: Simulation,
   name: string,

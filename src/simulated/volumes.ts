@@ -46,7 +46,10 @@ const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
 const isInUse = ({ simulation, host }: Call, name: string): boolean =>
   listVolumeUses(simulation).some(use => use.host === host && use.name === name)
 
-/** Counts the files of a copy, or the rows of a dump. The file with which a service sets a volume up is no row. */
+/**
+ * Counts a volume's files, or its database rows, depending on `unit`. Each simulated row is a file, but the initial `setup`
+ * file does not count as a row.
+ */
 const countIn = (files: object, unit: string): number =>
   Object.keys(files).filter(name => unit === 'files' || name !== 'setup').length
 
@@ -142,10 +145,10 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     if (found * 2 < Number(expected)) return fail(`${partName} has ${result}, and the backup had ${expected}`)
     return exit(0, `${partName}: ${result.replace(/^(1 \w+)s in/, '$1 in')}; the backup had ${expected}\n`)
   },
-  // Simulated volumes have neither owners nor settings.
+  // The real scripts set a new volume's owner and database settings. Simulated volumes have neither, so there is nothing to do.
   seed: () => exit(0),
   configure: () => exit(0),
-  // A simulated loader has no container.
+  // This query looks for the temporary container that loads a database dump. The simulation never creates that container.
   running: () => exit(0),
   bar: () => exit(0),
   room: () => exit(0),

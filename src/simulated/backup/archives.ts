@@ -14,10 +14,13 @@ import { fatalExit } from '../ucp/logText.ts'
 export interface SwarmState {
   readonly id: string
   readonly node: string
-  /** The address that the manager advertised. */
+  /** The advertise address of the swarm manager on which the backup was made. */
   readonly address: string
   readonly swarm: SimulatedSwarm
-  /** The birth times that the swarm has recorded, by volume. Unlike other times, they are part of its data. */
+  /**
+   * The creation time of each volume, by name, as runbook recorded it in the swarm. Unlike other simulated timestamps, these
+   * times are part of the swarm's data.
+   */
   readonly volumeBirths?: { readonly [volume: string]: number | undefined }
 }
 

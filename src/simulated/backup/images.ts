@@ -4,7 +4,10 @@ import { resolveFolderStore } from '../state/registry.ts'
 import { getSimulatedStore, listSimulatedImages } from '../state/storage.ts'
 import { packTextTar } from '../state/textTar.ts'
 
-/** Archives the images of a DTR replica, or without `replicaId` those of the open registry in `folder`. */
+/**
+ * Builds a tar of the images in a DTR replica's storage. If `replicaId` is empty, archives the images that the open-source
+ * registry stores in `folder` instead.
+ */
 export function archiveSimulatedImages(
   simulation: Simulation,
   host: string,

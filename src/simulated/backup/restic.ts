@@ -1,4 +1,5 @@
-// restic on simulated hosts. A snapshot holds the archive or dump that the same backup would make without restic.
+// Simulates the restic backup tool. A simulated snapshot simply holds the archive or database dump that runbook would
+// have made without restic.
 import type { CommandLine } from '../../hosts/commandLine.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
 import { parseScriptCall } from '../../os/scriptCall.ts'
@@ -122,7 +123,8 @@ function simulateScript(
       return fetchTo(first)
     case 'fetch-volume':
       return fetchTo(rest[0] ?? '')
-    // The simulated archive of links has the blobs too.
+    // A real restore fetches the image layers separately from the archive of tags. The simulated archive covers both, so
+    // there is nothing more to fetch.
     case 'fetch-blobs':
       return exit(0)
     case 'forget':

@@ -20,7 +20,7 @@ import { listSimulatedUcpContainers } from '../ucp/bootstrapper.ts'
 import { nameConflictMessage, formatLogLine, fatalExit } from '../ucp/logText.ts'
 import type { SwarmState } from './archives.ts'
 
-/** Docker's answer to a DNS name, copied from listen_addr.go in moby's cluster package. */
+/** Docker's error message when the advertise address is a DNS name. Copied from listen_addr.go in moby's cluster package. */
 const BAD_ADVERTISE_ADDRESS =
   'advertise address must be a non-zero IP address or network interface (with optional port number)'
 
@@ -47,7 +47,8 @@ export function simulateSwarmRestore(
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
   const state = readArchivedSwarm(folder, host, simulation)
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
-  // Docker takes a word that is no IP address for a network interface, and chooses one itself if it gets none.
+  // If the advertise address is not an IP address, Docker treats it as the name of a network interface. If the address is empty,
+  // Docker picks an interface itself.
   const isHostName = !isIpAddress(address) && hasAddress(simulation, host, address)
   const advertised =
     isIpAddress(address) || isHostName ? address : getIpAddress(simulation, host, address || 'eth0')
@@ -73,7 +74,8 @@ export function simulateSwarmRestore(
         }
         for (const [name, home] of Object.entries(swarm.homes ?? {})) {
           const bornMs = state.volumeBirths?.[name]
-          // The time of the record itself differs between equal runs, so the earliest possible one stands in.
+          // The time at which runbook recorded the volume's location (`createdMs`) varies between otherwise identical runs. Use
+          // the earliest possible value instead, which is the creation time of the volume.
           if (bornMs !== undefined) Object.assign(home, { bornMs, createdMs: bornMs })
         }
         laterSimulation.shared['swarms'] ??= {}

@@ -229,7 +229,7 @@ function simulateSwarmBackup(folder: string, host: string, simulation: Simulatio
       startEngine(laterSimulation)
       return simulateFileWrite(laterSimulation, host, `${folder}/swarm.tar`, archive)
     },
-    // The script starts the engine on every exit.
+    // The real backup script restarts Docker on every exit path, including a timeout.
     stop: startEngine,
   }
 }

@@ -74,7 +74,10 @@ const parseHaproxyServersByPool = cacheByText(
   },
 )
 
-/** Goes by the address, since a successor may have the name of an earlier machine. */
+/**
+ * Finds the simulated host behind an HAProxy server entry. Matches by address, because a replacement machine may have the same
+ * name as the machine that it replaced.
+ */
 function findMachine(simulation: Simulation, { host, endpoint = '' }: CheckedServer): string {
   const address = endpoint.slice(0, endpoint.lastIndexOf(':'))
   if (host in simulation.hosts && hasAddress(simulation, host, address)) return host

@@ -76,8 +76,9 @@ export function listUpServers(
 }
 
 /**
- * Returns the names or addresses of the servers to which running balancers send UCP's clients; undefined if none listens on the port.
- * @param only the balancer to ask, if not all
+ * Returns the names or addresses of the servers to which the running load balancers forward UCP requests on `port`. Returns
+ * undefined if no load balancer listens on that port.
+ * @param only if given, considers just the load balancer on this host
  */
 export function listServersBehindUcpPort(
   simulation: Simulation,
@@ -98,7 +99,7 @@ export function listServersBehindUcpPort(
   return only === undefined ? external.ucp : undefined
 }
 
-/** Matches UCP's listener in either program's configuration. It captures NGINX's servers, and the port. */
+/** Matches the UCP listener in an HAProxy or NGINX configuration. Group 1 is NGINX's list of servers, and group 2 is the port. */
 const UCP_FRONTEND =
   /(?:frontend ucp_https_in\s+bind|upstream ucp_https \{([^}]*)\}\s+server \{\s+listen) \S+:(\d+)/
 const NGINX_SERVER_IN_USE = /(?:server (\S+):\d+|# resolve \S+ (\S+) \d+) max_fails=\d+ fail_timeout=\w+;?$/gm

@@ -6,10 +6,16 @@ import { isNodeUp, type SimulatedSwarm } from '../state/docker.ts'
 import { getSimulatedDtr, isReplicaRunning } from '../state/dtr.ts'
 import { daemonError } from './errors.ts'
 
-/** The tasks of a silent node count as running for this long, or until the node is removed (SwarmKit's dispatcher.go). */
+/**
+ * When a node stops responding, the swarm still counts its tasks as running for this long, or until the node is removed (see
+ * dispatcher.go in SwarmKit).
+ */
 const ORPHANED_AFTER_MS = 24 * 3_600_000
 
-/** Simulates `docker network rm dtr-ol`. The swarm has a task for each attached container, and keeps a network that a task uses. */
+/**
+ * Simulates `docker network rm dtr-ol`, which removes DTR's overlay network. The swarm tracks each attached container as a task,
+ * and refuses to remove the network while such a task exists.
+ */
 export function removeDtrNetwork(simulation: Simulation, swarm: SimulatedSwarm): Exit {
   if (!swarm.networks?.includes('dtr-ol') && !swarm.sharedNetworks?.['dtr-ol'])
     return daemonError('network dtr-ol not found')

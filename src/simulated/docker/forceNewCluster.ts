@@ -87,14 +87,17 @@ function splitOffOldManagers(simulation: Simulation, host: string, id: string, s
     if (member.swarm === id && nodeId !== undefined && nodeId !== survivorId && oldSwarm.nodes[nodeId])
       ensureEngineState(simulation, name).swarm = oldId
   }
-  // Docker keeps listing the dropped managers in the new swarm, as workers that are down.
+  // The new swarm still lists the other former managers, but as workers that are down.
   for (const [nodeId, node] of Object.entries(swarm.nodes))
     if (nodeId !== survivorId && node.role === 'manager') node.role = 'worker'
   const ucp = getSimulatedUcp(simulation)
   if (ucp?.swarm === id) ucp.stale = { etcd: true, auth: true }
 }
 
-/** Simulates a host leaving its old swarm after a quorum recovery. A manager whose swarm still has a leader stays. */
+/**
+ * After the swarm was rebuilt with `--force-new-cluster`, the other hosts must leave the old swarm. This simulates the script for
+ * that, which does nothing on a manager whose swarm still has a leader.
+ */
 export function simulateLeaveStaleSwarm(host: string, simulation: Simulation): Exit {
   if (findSwarmIfManagerWithQuorum(simulation, host))
     return exit(0, 'this host is a manager of a swarm that has a leader: nothing is cleared\n')

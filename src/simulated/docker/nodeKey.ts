@@ -3,12 +3,18 @@ import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { SimulatedSwarm } from '../state/docker.ts'
 
-/** Returns the key that a command was given. A secret that a sandbox or a rehearsal has made up stands for the right one. */
+/**
+ * Returns the unlock key that a command received on stdin. Simulated runs use fake secrets, so a fake secret is accepted
+ * as the swarm's correct key.
+ */
 export function resolveGivenUnlockKey({ unlockKey }: SimulatedSwarm, stdin: string): string | undefined {
   return /^(Made-up-|pretended )/.test(stdin) ? unlockKey : stdin.trim()
 }
 
-/** The key file is really encrypted with the swarm's unlock key, but has no Raft keys. */
+/**
+ * Simulates reading swarm-node.key from a swarm with autolock. Like the real file, the result is encrypted with the unlock key.
+ * Unlike the real file, it contains no Raft keys.
+ */
 export function simulateReadNodeKeyScript(swarm: SimulatedSwarm | undefined, stdin?: string): Exit {
   const keyOfAutolock = swarm?.unlockKey
   if (!swarm || keyOfAutolock === undefined) return exit(0)
@@ -23,7 +29,10 @@ function generateEncryptedNodeKeyFile(unlockKey: string): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase })
 }
 
-/** Returns the failure of `--force-new-cluster` on a manager with autolock, unless the script got the decrypted key file. */
+/**
+ * With autolock on, the script that runs `--force-new-cluster` needs the decrypted swarm-node.key on stdin. Returns the script's
+ * error if that input is missing.
+ */
 export function refuseEncryptedNodeKey(swarm: SimulatedSwarm, stdin: string | undefined): Exit | undefined {
   return swarm.unlockKey !== undefined && !stdin?.trim()
     ? exit(1, '', 'runbook: the swarm has autolock, and the unlock key does not open swarm-node.key\n')

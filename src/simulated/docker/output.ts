@@ -1,14 +1,17 @@
 import { exit, exitWithLines } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
 
-/** The result of a command that would succeed, but whose output the simulation does not know. */
+/** Returns the result for a docker command whose output is not simulated: exit code 0, with a note on stderr. */
 export function reportOutputNotModelled(args: readonly string[]): Exit {
   return exit(0, '', `docker: not modelled: the output of docker ${args.join(' ')}\n`)
 }
 
 type Row = { readonly [field: string]: string | boolean }
 
-/** Prints the rows of a command such as `docker ps`: as its `--format` says, or else as a table of the given fields. */
+/**
+ * Formats the output of a command such as `docker ps`. Uses the `--format` argument if present, or else
+ * prints a table of `fields`.
+ */
 export function printRows(args: readonly string[], rows: readonly Row[], fields: readonly string[]): Exit {
   const isKnownFlag = (arg: string): boolean => /^(-a|--all|--no-trunc|-f|--filter|--format)$/.test(arg)
   if (args.some(arg => arg.startsWith('-') && !isKnownFlag(arg))) return reportOutputNotModelled(args)
@@ -34,7 +37,10 @@ function formatTable(rows: readonly Row[], fields: readonly string[]): readonly 
   )
 }
 
-/** For the commands whose output is simulated in one form only: the argument that asks for that form. */
+/**
+ * For these docker commands, we simulate just one output format. Each entry is a command and the
+ * argument that selects the format.
+ */
 const MODELLED_FORMS = [
   ['version', '{{json .}}'],
   ['info', '{{json .Swarm}}'],

@@ -85,7 +85,8 @@ const simulateDockerScript: Simulator = ({ argv, env, stdin }, host, simulation,
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
   if (scriptName === DEBIAN_INSTALL_SCRIPT_NAME)
     return runNested?.({ argv: ['sh', '-c', '', 'runbook-apt', ...args.slice(args.indexOf('--quiet'))], env })
-  // A simulated host offers one version of each package, and can use every source.
+  // The real scripts choose a package version and add a package repository. A simulated host offers a single version of each
+  // package and accepts any repository.
   if (scriptName === VERSION_SCRIPT_NAME) return runNested?.({ argv: args.slice(3), env })
   if (scriptName === APT_SOURCE_SCRIPT_NAME) return simulateAddAptSource(args, host, simulation)
   if (scriptName === DNF_SOURCE_SCRIPT_NAME) return exit(0)
@@ -99,7 +100,10 @@ const simulateDockerScript: Simulator = ({ argv, env, stdin }, host, simulation,
   return simulateSwarmRecoveryScript(scriptName, args, stdin, host, simulation)
 }
 
-/** The simulation knows the time only of a fault that a drill or a sandbox has caused. */
+/**
+ * Simulates the script that reports since when each swarm node has been down. That time is known only for outages that were
+ * caused by a drill or in a sandbox.
+ */
 function simulateNodeDowntimes(simulation: Simulation, host: string): Exit {
   const toSeconds = (ms: number): string => String(Math.floor(ms / 1000))
   const nodes = Object.values(findSwarmOfHost(simulation, host)?.swarm.nodes ?? {})

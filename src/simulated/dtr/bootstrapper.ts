@@ -46,7 +46,9 @@ import { isUcpReachable, isUcpTrusted, ucpEndpointFromFlags } from './trust.ts'
 /** Path of the marker file that exists on a host while the install or join of a DTR replica is unfinished. */
 const markerPath = (id: string): string => `/run/runbook-dtr-${id}`
 
-/** Simulates the script around a DTR install or join, which cleans up after an interrupted run first. */
+/**
+ * Simulates runbook's wrapper script for a DTR install or join. The script first removes the leftovers of an interrupted attempt.
+ */
 export function simulateGuardedInstallOrJoin(
   line: CommandLine,
   host: string,

@@ -21,8 +21,8 @@ import {
 import { ucpEndpointFromFlags } from './trust.ts'
 
 /**
- * Simulates DTR's `remove` and `destroy` commands. Both clean the host, but only `remove` updates the database.
- * By its manual, `remove` takes a list of ids, and needs all other replicas to be healthy.
+ * Simulates DTR's `remove` and `destroy` commands. Both delete a replica from its host, but `destroy` does not update DTR's
+ * database. According to DTR's manual, `remove` takes a list of replica ids and requires all other replicas to be healthy.
  */
 export function simulateRemoval(
   verb: 'remove' | 'destroy',

@@ -9,7 +9,10 @@ import { fatalExit } from '../ucp/logText.ts'
 const CLIENT_TOO_OLD =
   'Failed to get new conv client: Docker version check failed: client version 1.24 is too old. Minimum supported API version is 1.40'
 
-/** Fails like DTR's installer if one of the engines that it reaches through UCP refuses its API version. */
+/**
+ * DTR's installer talks to the Docker Engines through UCP. Returns the installer's error if any engine rejects the
+ * installer's API version as too old.
+ */
 export function rejectInstallerIfTooOld(simulation: Simulation, image: string): Exit | undefined {
   const [, version] = splitImageTag(image)
   const isRefused = Object.entries(simulation.hosts).some(([host, { up, files }]) => {

@@ -52,7 +52,10 @@ export function runReplicaContainers(
   }
 }
 
-/** `docker start` leaves a running container alone, and `docker restart` does not. */
+/**
+ * Simulates `docker start` on a DTR replica's containers, or `docker restart` if `restarts` is true. The difference is that
+ * `docker start` skips containers that are already running.
+ */
 export function simulateReplicaStart(
   id: string,
   host: string,

@@ -31,7 +31,10 @@ export function simulateStorageComparison(
   return exit(0, `looked=${sourceTags.length}\nmissing=${missing.length}\nfirst=${missing[0] ?? ''}\nend=1\n`)
 }
 
-/** Simulates the scripts of a move, which copy the images to a new storage or compare the two. */
+/**
+ * Simulates the two scripts that move DTR to a new storage. One script copies the images, and the other
+ * compares old and new storage.
+ */
 export function simulateStorageMove(
   [kind = '', place = '', , , extent]: readonly string[],
   host: string,

@@ -8,9 +8,9 @@ import { findHostByAddress } from '../state/addresses.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
 import { getServedCa, findControllerOnHost, getSimulatedUcp, listCertificateNames } from '../state/ucp.ts'
 
-/** The managers that answer at a URL of UCP. */
+/** Describes which swarm managers a client reaches when it connects to a UCP URL. */
 interface UcpEndpoint {
-  /** The URL's host name, unless it is a manager's own. */
+  /** The host name in the URL if the URL points to a load balancer. Undefined if the URL points directly to a manager. */
   readonly balancerName?: string
   /** Undefined if nothing listens. */
   readonly managers: readonly string[] | undefined
@@ -21,7 +21,10 @@ const parseUrl = cacheByText(url => {
   return { hostname: stripIpv6Brackets(hostname), port: Number(port || 443) }
 })
 
-/** Follows a URL of UCP. In the simulation, every name that is no host's address leads to the balancers. */
+/**
+ * Finds the managers that answer requests to a UCP URL. The simulation assumes that any unknown host name
+ * points to the load balancers.
+ */
 function findManagersBehindUcpUrl(simulation: Simulation, url: string): UcpEndpoint {
   const { hostname, port } = parseUrl(url)
   const addressedHost = findHostByAddress(simulation, hostname)
@@ -53,7 +56,10 @@ export function isUcpReachable(simulation: Simulation, url: string): boolean {
   return (findManagersBehindUcpUrl(simulation, url).managers ?? []).length > 0
 }
 
-/** True if `ca` verifies every manager that answers at the URL. That none answers is no certificate problem. */
+/**
+ * True if the certificate of every manager behind the URL is valid for `ca`. Also true if no manager answers, because that is
+ * not a certificate problem.
+ */
 export function isUcpTrusted(simulation: Simulation, url: string, ca: string): boolean {
   const { balancerName, managers = [] } = findManagersBehindUcpUrl(simulation, url)
   return managers.every(manager => findCaThatVerifiesManager(simulation, manager, balancerName) === ca.trim())
@@ -81,7 +87,7 @@ export function dtrCanReachUcp(simulation: Simulation, replicaHost?: string): bo
   return managers.length > 0
 }
 
-/** Simulates the script that tries UCP's balanced name from a host. */
+/** Simulates the script that checks whether a host can reach UCP through the load balancer's name. */
 export function simulateRouteTest(simulation: Simulation, host: string, address: string): Exit {
   const fault = findFaultOnRouteToBalancer(simulation, host)
   if (fault !== undefined) return exit(0, `${fault}\n`)
@@ -92,7 +98,9 @@ export function simulateRouteTest(simulation: Simulation, host: string, address:
   return exit(0, ca === undefined ? 'untrusted\n' : `open\n${ca}\n`)
 }
 
-/** Returns what a test has put between a host and UCP's balanced name, such as 'unresolved'. */
+/**
+ * Tests can stop a host from reaching UCP's load balancer by name. Returns the failure that a test set up, such as 'unresolved'.
+ */
 function findFaultOnRouteToBalancer(simulation: Simulation, host: string): string | undefined {
   const obstacle = simulation.hosts[host]?.state['ucpNameObstacle']
   return typeof obstacle === 'string' ? obstacle : undefined

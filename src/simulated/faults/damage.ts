@@ -1,4 +1,4 @@
-// Damage that comes from outside of any command, such as a loss of power.
+// Simulates failures that no runbook command causes, such as a power loss or a lost disk.
 import { createBareHost, getOsState, type OsState } from '../../os/bareHost.ts'
 import { isIpAddress } from '../../plan/ip.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
@@ -23,7 +23,7 @@ export function powerOff(simulation: Simulation, name: string): void {
   const host = simulation.hosts[name]
   if (!host?.up) return
   if (isEngineUp(simulation, name)) simulateEngineStop(simulation, name)
-  // UCP's installer runs with `--rm`, so the next start of the engine removes what is left of it.
+  // UCP's installer container runs with `--rm`, so Docker would delete the container after the reboot. We delete it right away.
   Reflect.deleteProperty(readEngineState(simulation, name).containers, 'ucp')
   host.up = false
   recordWhenHostStoppedResponding(simulation, name)
@@ -56,7 +56,10 @@ export function stopService(simulation: Simulation, host: string, unit: string):
   updateSharedIpHeldSinceTimes(simulation)
 }
 
-/** Unmounts a host's share, and leaves its member running on the folder beneath. Returns false if it has no such member. */
+/**
+ * Unmounts the shared image folder on a host. The host's DTR replica or registry keeps running, and now uses the local folder
+ * under the mount point. Returns false if the host runs no replica or registry that uses such a mount.
+ */
 export function unmountShare(simulation: Simulation, host: string): boolean {
   const dtr = getSimulatedDtr(simulation)
   const hasReplica = Object.values(dtr?.members ?? {}).some(member => member.host === host)
@@ -88,12 +91,16 @@ export function replaceDisk(
 ): void {
   powerOff(simulation, name)
   simulation.hosts[name] = fresh
-  // The simulation keeps the data of UCP apart from the managers that hold it.
+  // Real UCP keeps its data on the managers, but the simulation stores that data globally. So delete it when
+  // the last manager is gone.
   if (!Object.keys(simulation.hosts).some(host => findNodeOfHost(simulation, host)?.node.role === 'manager'))
     Reflect.deleteProperty(simulation.shared, 'ucp')
 }
 
-/** Points a machine's address or DNS name at another machine. The former keeps its other addresses, under a name that nobody knows. */
+/**
+ * Moves the IP address or DNS name of the machine `from` to the machine `to`. The old machine keeps its other IP addresses, and
+ * gets a new DNS name that nothing refers to.
+ */
 export function moveAddress(simulation: Simulation, from: string, to: string): void {
   const [former, present] = [getOsState(simulation, from), getOsState(simulation, to)]
   if (isIpAddress(former.address)) former.privateIp = getIpAddress(simulation, from, 'eth1')
@@ -113,6 +120,7 @@ export function changeStores(simulation: Simulation, change: Partial<SimulatedSt
 
 export function emptyStores(simulation: Simulation): void {
   changeStores(simulation, { files: {} })
-  // The simulation keeps the layers of DTR's images with their tags.
+  // DTR's simulated image layers are not files in a store. Instead, each tag lists the stores that hold its
+  // layers, so clear these lists.
   for (const tag of Object.values(getSimulatedDtr(simulation)?.tags ?? {})) tag.stores = []
 }

@@ -33,7 +33,7 @@ interface SimulatedFault {
   kept: MutableJson
   /** True if the cluster is being recovered without this host, which counts as lost. */
   givenUp?: true
-  /** True if the fault was undone but the services it stopped were left off. */
+  /** True if the fault has been undone without restarting the services that it had stopped. */
   off?: true
 }
 
@@ -55,7 +55,10 @@ export const drillSimulator: Simulator = (line, host, simulation) => {
   return undefined
 }
 
-/** The faults stay on record until they are undone, as after a real recovery. */
+/**
+ * Simulates a user's recovery command that is assumed to work, by reverting the damage of all active faults. As after a real
+ * recovery, the hosts still list the faults as active until the drill undoes them.
+ */
 function endEffectsOfFaults(simulation: Simulation): Exit {
   for (const host of Object.keys(simulation.hosts))
     for (const fault of Object.values(getHostFaults(simulation, host))) {
@@ -70,7 +73,10 @@ function getHostFaults(simulation: Simulation, host: string): { [id: string]: Si
   return (simulation.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: SimulatedFault }
 }
 
-/** Simulations in which no drill has struck. Their commands need not look at the timers of every host. */
+/**
+ * Cache of the simulations in which no drill has injected a fault. For these, we can skip checking every host for expired
+ * undo timers on each command.
+ */
 const hostsKnownToHaveNoFaults = new WeakSet<Simulation['hosts']>()
 
 function undoExpiredFaults(simulation: Simulation): void {
@@ -249,7 +255,10 @@ function removeImagesAndReturnUndoState(simulation: Simulation, host: string, fo
   return [storeName, Object.fromEntries(allFiles.filter(isImageFile))]
 }
 
-/** Ends a drill's fault without restarting services, for a host that was declared lost. Returns true if the services stay off. */
+/**
+ * Ends a fault on a host that the recovery has removed from the cluster, without restarting the services that the fault stopped.
+ * Returns true if any service stays stopped.
+ */
 function keepServicesOffOnLostHost(simulation: Simulation, host: string, fault: SimulatedFault): boolean {
   const { docker } = getOsState(simulation, host).services
   const { swarm, containers } = readEngineState(simulation, host)
@@ -333,7 +342,8 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       break
     }
     case 'expire-certificate': {
-      // The simulated managers share one certificate, so only the first fault has saved the valid one.
+      // All simulated managers share one certificate. When a drill expires it on several managers, the first injection saves the
+      // valid expiry date. Later injections save the already expired date, so they have nothing to restore.
       if (saved[0] === EXPIRED) break
       const ucp = getSimulatedUcp(simulation)
       if (ucp && typeof saved[0] === 'string') ucp.certificateEnds = saved[0]

@@ -46,8 +46,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
     host => listUpServers(simulation, host, 'registry') !== undefined,
   )
   const balancers = listBalancerHosts(simulation)
-  // NGINX has no health checks, so a client that reaches NGINX may be sent to any server in its configuration.
-  // Count only the load balancers that clients reach, since a former one may still be running HAProxy.
+  // NGINX has no health checks, so it may forward a client to any server in its configuration.
+  // Ignore load balancers that clients do not connect to, because a host that is no longer a load balancer may still run HAProxy.
   const addressed = hosts.filter(host => url.includes(`//${getOsState(simulation, host).address}:`))
   const reached = addressed.length > 0 ? addressed : listBalancersReachableByClients(simulation, balancers)
   const nginxConfigs = reached.flatMap(host => {
@@ -56,7 +56,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   })
   const words = new Set(nginxConfigs.join(' ').split(/:\d+\s|[\s[\]]/))
   if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
-  // An external balancer is reached by its name, and runbook's own by an address.
+  // At this point, no load balancer that runbook manages is running. If the URL has an IP address, it points to such a balancer,
+  // so no registry is reachable. A DNS name is assumed to point to an external balancer, which reaches every host.
   if (balancersWithHealthChecks.length === 0) return /\/\/[\d[]/.test(url) ? [] : hosts
   return (addressed.length > 0 ? balancers : reached)
     .filter(balancer => findRunningBalancer(simulation, balancer))

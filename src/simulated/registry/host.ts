@@ -12,7 +12,10 @@ import {
   updateStorageHost,
 } from '../state/storage.ts'
 
-/** Simulates the scripts that prepare a registry host: its user account, storage folder, NFS mount and marker files. */
+/**
+ * Simulates the scripts that set up a host for the registry by creating its user account, storage folder,
+ * NFS mount and marker files.
+ */
 export function simulateHostScript(
   verb: string,
   [arg = '']: readonly string[],
@@ -98,7 +101,10 @@ export function wasRegistryInstalledForCluster(
   return readDefinitionOfInstalledRegistry(simulation, host)?.startsWith(ownerHeader) === true
 }
 
-/** Returns the file whose first line names the registry's playbook: the unit, or the configuration of a registry that runs without one. */
+/**
+ * Returns the content of the file whose first line says which playbook installed the registry. That is normally the systemd unit
+ * file. If the registry is running without a unit file, it is the registry's configuration file.
+ */
 export function readDefinitionOfInstalledRegistry(simulation: Simulation, host: string): string | undefined {
   const files = simulation.hosts[host]?.files ?? {}
   const systemdUnit = files[registryPaths.unit]

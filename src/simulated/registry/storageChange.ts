@@ -65,7 +65,10 @@ export function simulateStorageComparison(
   return exit(0, `files=${files.size} missing=${toCopy.length - outdated} moved=${outdated} extra=${extra}\n`)
 }
 
-/** Simulates the copy. A simulated image is its tag alone, so there are no layers to copy ahead. */
+/**
+ * Simulates copying the registry's images to a new storage. The real script can copy the layers ahead of the tags. Simulated
+ * images have no layers, so that early pass copies nothing.
+ */
 export function simulateStorageCopy(simulation: Simulation, host: string, args: readonly string[]): Exit {
   const rejection = rejectUnreadableSourceOrTarget(simulation, host, args)
   if (rejection) return rejection

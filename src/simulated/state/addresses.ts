@@ -1,4 +1,5 @@
-// A playbook knows a machine by one address, which may be a DNS name. Docker reports the IP address of a network interface.
+// Gives simulated hosts IP addresses. A playbook may identify a host by a DNS name, but Docker always reports the IP
+// address of a network interface.
 import { getOsState } from '../../os/bareHost.ts'
 import { cacheByText } from '../../plan/cached.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
@@ -10,7 +11,7 @@ const resolveName = cacheByText(address =>
   isIpAddress(address) ? address : `100.64.${Buffer.from(sha256Hex(address).slice(0, 4), 'hex').join('.')}`,
 )
 
-/** Each machine also has an address in a private network: 10.0.0.11 for the examples' 198.51.100.11. */
+/** Derives a host's address in the private network from its main address. For example, 198.51.100.11 becomes 10.0.0.11. */
 const derivePrivateIp = cacheByText(ip => {
   const [second = 0, third = 0, last = 0] = parseIpBytes(ip)?.slice(-3) ?? []
   return `10.${second ^ 51}.${third ^ 100}.${last}`

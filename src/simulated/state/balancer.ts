@@ -62,7 +62,10 @@ export function hasBrokenHealthChecks(simulation: Simulation, host: string): boo
   return Object.values(faults).some(fault => fault?.kind === 'break-health-check' && fault.state === 'on')
 }
 
-/** NGINX's file has a comment for each server with a DNS name, from which a script on the host makes the `server` line. */
+/**
+ * In NGINX's configuration, runbook writes a server with a DNS name as a `# resolve` comment, and a script on the host turns that
+ * comment into a `server` line. This function does the same conversion.
+ */
 export function withNamedServers(config = ''): string {
   return config.replaceAll(/# resolve \S+ (\S+) (\d+) (.*)/g, 'server $1:$2 $3;')
 }

@@ -2,15 +2,17 @@ import { getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { getDataLostKey } from './serviceCluster.ts'
 
-/** The key of a host's state that says which data folders are empty. */
+/** Key in a simulated host's `state`. The value maps the path of each data folder to true if the folder was wiped. */
 export const WIPED_FOLDERS_KEY = 'emptied folders'
 
-/** Returns the keys that a drill's client has written, for the caller to change. All members share them. */
+/**
+ * Returns the keys that a drill's test client wrote to a service, as a mutable array. All members of the service share the array.
+ */
 export function getServiceKeys({ shared }: Simulation, service: string): string[] {
   return (shared[`keys of ${service}`] ??= []) as string[]
 }
 
-/** Returns the keys in the folders that restores have set aside, for the caller to change. */
+/** A restore moves a service's old data folder aside. Returns the keys stored in these old folders, as a mutable array. */
 export function getKeysSetAside({ shared }: Simulation, service: string): string[] {
   return (shared[`keys set aside of ${service}`] ??= []) as string[]
 }

@@ -38,7 +38,7 @@ export interface EngineState {
   /** While an attempt to join a swarm hangs: the address (ADDRESS:2377) of the manager that this engine tries to reach. */
   asks?: string
   containers: { [name: string]: SimulatedContainer }
-  /** Images on the host, keyed by the UCP or DTR installer image whose release they belong to. */
+  /** The UCP and DTR images on the host, grouped by release. The key is the name of the release's installer image. */
   images?: { [bootstrapper: string]: string[] }
   volumes: {
     [name: string]: {
@@ -46,12 +46,18 @@ export interface EngineState {
       options: { [name: string]: string }
       files: { [path: string]: string }
       bornMs?: number
-      /** The id that a restore gave this copy, and the digest of its files at that time. */
+      /**
+       * Set if a restore created this volume. Holds the id from that restore and the hash of the restored
+       * files, separated by a space.
+       */
       restoredBy?: string
       isUncounted?: true
     }
   }
-  /** The time at which a volume was last removed by hand. One that a task creates later is not older. */
+  /**
+   * Simulated time at which a volume on this host was last deleted by hand. A volume that a task creates afterwards gets at
+   * least this creation time.
+   */
   volumeRemovedMs?: number
 }
 
@@ -102,12 +108,12 @@ export interface SimulatedSwarm {
   dataPathPort?: number
   agents: SimulatedGlobalService[]
   networks?: string[]
-  /** The networks of `docker network create`. */
+  /** Networks that were created with `docker network create` rather than by a stack. */
   sharedNetworks?: { [name: string]: ApiNetwork }
   /** Names of the swarm's services, apart from those of UCP. */
   services?: string[]
   stacks?: { [name: string]: SimulatedStack }
-  /** The records of volumes that belong to no stack. */
+  /** Records which host holds each volume, for the volumes that do not belong to a stack. */
   homes?: SimulatedVolumeHosts
   /** Ids of the nodes that were removed from the swarm, kept so that no id is reused. */
   struck?: string[]
@@ -207,7 +213,10 @@ export function findNodeOfHost(
   return node && { id, node }
 }
 
-/** A machine and its successor may have the same hostname. Then the one that is `node` counts, or else the later one. */
+/**
+ * Finds the simulated host with this hostname. A replacement machine may have the same hostname as the old machine. In that case,
+ * returns the host that runs the swarm node `node`, or the newer host if `node` is omitted.
+ */
 export function findHostByHostname(
   simulation: Simulation,
   hostname: string,

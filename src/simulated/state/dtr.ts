@@ -15,7 +15,7 @@ export interface SimulatedDtrMember {
   bare?: true
   /** True if the replica has a stale storage mount, which only a restart fixes. */
   staleMount?: boolean
-  /** Lets a test set the time of the last write to the replica's database. */
+  /** Simulated time of the last write to the replica's database. Normally computed, but tests can override it here. */
   unwrittenFromMs?: number
 }
 
@@ -143,7 +143,7 @@ export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host:
   const unreachableEndpoints = (simulation.shared['unreachable'] ?? []) as readonly MutableJson[]
   if (unreachableEndpoints.includes(dtr.storage['regionendpoint'] ?? '')) return false
   const id = getBlobStoreId(simulation, dtr, '')
-  // Hosts know a bucket by its URL.
+  // The simulation stores an S3 bucket under its full URL, but `id` has the form `s3:BUCKET`. Find the matching URL.
   const url = Object.keys(simulation.shared['storage'] ?? {}).findLast(name =>
     name.endsWith(id.replace(/^s3:/, '/')),
   )
@@ -202,7 +202,7 @@ export function simulateReplicaCrash(simulation: Simulation, id: string): void {
     if (name.endsWith(`-${id}`)) container.exitCode = 137
 }
 
-/** Stops the containers of a host's replica that take clients or use the storage. */
+/** Stops the DTR containers on this host that serve clients or access the image storage. The database container keeps running. */
 export function stopServingContainers(simulation: Simulation, host: string): void {
   recordReplicaStopTime(simulation, host)
   for (const [name, container] of Object.entries(ensureEngineState(simulation, host).containers))

@@ -4,7 +4,10 @@ import { getSimulatedDtr, hostUnixTime, type SimulatedDtrMember, listStoppedRepl
 
 type DatabaseVolume = { formerMember?: SimulatedDtrMember }
 
-/** An emergency repair needs only a replica's volumes, so it also works on a replica that the others have removed. */
+/**
+ * Finds a DTR replica by id, even if it was removed from the cluster and just its database volume is left. DTR's
+ * `emergency-repair` works on such a replica too, because it needs nothing but the volumes.
+ */
 export function findCurrentOrFormerMember(
   simulation: Simulation,
   id: string,
@@ -31,7 +34,7 @@ export function getLastDatabaseWriteMs(simulation: Simulation, id: string): numb
   return Math.min(stoppedAtMs, quorumLostMs)
 }
 
-/** Returns Unix time, as the host's clock has it. */
+/** Returns the time of the last write to a DTR replica's database, in Unix seconds according to the host's clock. */
 export function getLastDatabaseWriteSeconds(simulation: Simulation, host: string, id: string): number {
   const secondsAgo = Math.round((simulation.clockMs - getLastDatabaseWriteMs(simulation, id)) / 1000)
   return hostUnixTime(simulation, host) - secondsAgo

@@ -25,7 +25,10 @@ export function getFilesLoadedByRegistry(simulation: Simulation, host: string): 
   return runsInContainer && !isEngineUp(simulation, host) ? undefined : loaded
 }
 
-/** The unit copies the registry's files at each start, and systemd deletes the copies when it stops. */
+/**
+ * The registry's systemd unit copies the registry's files at each start, and systemd deletes the copies when the unit stops.
+ * Returns the copy at `path`, if it currently exists.
+ */
 export function findCopyOfRunningRegistry(simulation: Simulation, host: string, path: string) {
   if (!path.startsWith(registryPaths.running)) return undefined
   const loaded = Object.entries(getFilesLoadedByRegistry(simulation, host) ?? {})
@@ -47,7 +50,10 @@ export function simulateRegistryLoadingFiles(simulation: Simulation, host: strin
   if (simulatedHost) simulatedHost.state['registry'] = Object.fromEntries(loadedFiles)
 }
 
-/** Simulates a boot. systemd mounts the registry's export from /etc/fstab, and starts the registry only if the marker in its unit exists. */
+/**
+ * Simulates what happens to the registry when its host boots. systemd mounts the NFS export listed in /etc/fstab. The registry
+ * then refuses to start if the marker file that its unit checks for is missing from the storage.
+ */
 export function simulateRegistryBoot(simulation: Simulation, host: string): void {
   const { files = {} } = simulation.hosts[host] ?? {}
   const entries = (files['/etc/fstab']?.content ?? '').split('\n').map(line => line.split(' '))
@@ -92,7 +98,10 @@ function readStorageUrlFromRegistryConfig(simulation: Simulation, host: string, 
   return nfsExport === undefined ? `path:${folder}` : `nfs://${nfsExport.replace(':', '')}`
 }
 
-/** Returns the URL under which hosts reach the bucket of these driver settings, if they are those of S3. */
+/**
+ * Builds the S3 bucket's URL from the storage section of a registry's configuration. Returns undefined
+ * for other kinds of storage.
+ */
 function findBucketUrl(settings: string): string | undefined {
   const read = (key: string) => new RegExp(`^ {4}${key}: "/*(.*?)/*"$`, 'm').exec(settings)?.[1]
   if (read('bucket') === undefined) return undefined

@@ -1,8 +1,10 @@
-/** The members of a simulated service, and which of them serve. */
+/** Tracks which hosts are members of a simulated custom service, and which members can currently serve requests. */
 import { getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 
-/** A service as `describeServiceForSimulator` writes it, with its name. */
+/**
+ * The settings of a custom service, parsed from the JSON that `describeServiceForSimulator` produces, plus the service's name.
+ */
 export interface Cluster {
   readonly name: string
   readonly needed: number
@@ -16,12 +18,18 @@ export const parseCluster = (name: string, json: string): Cluster => ({
   name,
 })
 
-/** The key of a host's state that has the id of its data's cluster. In the shared state, it has the highest id so far. */
+/**
+ * Returns a key for the simulated state. In a host's `state`, the value is the id of the cluster that the host's data belongs to.
+ * In `simulation.shared`, the value is the highest cluster id assigned so far.
+ */
 export const getClusterIdKey = (units: string): string => `cluster of ${units}`
-/** The key of a host's state that is true while a fault has taken its data away. */
+/** Returns a key for a simulated host's `state`. The value is true while the service's data is missing because of a fault. */
 export const getDataLostKey = (units: string): string => `data lost of ${units}`
 
-/** The key of the shared state that has the hosts without which `bootstrap` has started a service. It does not wait for those. */
+/**
+ * Returns a key for `simulation.shared`. The value lists the hosts that were unreachable when the service's `bootstrap` command
+ * started the cluster. The service does not wait for these hosts.
+ */
 export const getLeftOutKey = (service: string): string => `left out of ${service}`
 
 export const listAbsentHosts = ({ hosts }: Simulation): string[] =>
@@ -29,7 +37,10 @@ export const listAbsentHosts = ({ hosts }: Simulation): string[] =>
 
 const listDeclaredCommands = (cluster: Cluster): readonly string[] => cluster.keys ?? []
 
-/** True if the service lists a member until `members.remove` has run. */
+/**
+ * True if the playbook defines `members.*` commands for the service. Such a service keeps a host in its member list until the
+ * `members.remove` command has run.
+ */
 export const hasMembershipCommands = (cluster: Cluster): boolean =>
   listDeclaredCommands(cluster).some(command => command.startsWith('members.'))
 
@@ -61,7 +72,8 @@ export function listServingHosts(simulation: Simulation, cluster: Cluster): read
   const hasQuorum = running.length >= quorum
   const startsWithoutBootstrap = !listDeclaredCommands(cluster).includes('bootstrap')
   if (startsWithoutBootstrap) return hasQuorum ? running : []
-  // The members that `bootstrap` or their data make part of a cluster go on, if the others have left in order.
+  // The service's cluster exists as soon as one running member has data or has run the `bootstrap` command. The cluster keeps
+  // serving without a quorum if the missing members were stopped cleanly, rather than powered off or disconnected.
   const hasRunBootstrap = (host: string) => simulation.hosts[host]?.state[`founder of ${cluster.name}`]
   const isFormed = running.some(host => hasRunBootstrap(host) ?? readStoredId(simulation, host, cluster))
   const leftOut = (simulation.shared[getLeftOutKey(cluster.name)] ?? []) as readonly string[]
@@ -75,7 +87,10 @@ export function readStoredId({ hosts }: Simulation, host: string, cluster: Clust
   return state[getDataLostKey(units)] ? undefined : (state[getClusterIdKey(units)] as number | undefined)
 }
 
-/** Returns the id of a member's cluster. One that serves without data has that of the others, or else that of a new cluster. */
+/**
+ * Returns the id of the cluster that a member belongs to. A member that is serving but has no data takes the id of its peers. If
+ * no peer has data either, the member gets a new id.
+ */
 export function readClusterId(simulation: Simulation, host: string, cluster: Cluster): number | undefined {
   const serving = listServingHosts(simulation, cluster)
   const ownId = readStoredId(simulation, host, cluster)

@@ -25,7 +25,10 @@ function canHoldSharedIp(simulation: Simulation, host: string, ip: string): bool
   )
 }
 
-/** Returns the simulated hosts that hold a shared IP address: the winner of the VRRP election, and every host cut off from its peers. */
+/**
+ * Returns the simulated hosts that currently hold a floating IP address. These are the winner of keepalived's election (VRRP),
+ * plus each candidate that is cut off from its peers and so elects itself.
+ */
 export function listAddressHolders(simulation: Simulation, ip: string): readonly string[] {
   const candidates = Object.keys(simulation.hosts)
     .sort()
@@ -46,7 +49,10 @@ export function listAddressHolders(simulation: Simulation, ip: string): readonly
   return [...(winner === undefined ? [] : [winner]), ...candidates.filter(isPartitioned)]
 }
 
-/** Records which simulated hosts hold a shared IP address now, since the current holder wins ties in later VRRP elections. */
+/**
+ * Records which simulated hosts currently hold a floating IP address, because keepalived's next election
+ * favours the current holder.
+ */
 export function updateSharedIpHeldSinceTimes(simulation: Simulation): void {
   const instances = Object.keys(simulation.hosts).flatMap(host => getKeepalived(simulation, host) ?? [])
   const holderHosts = instances.flatMap(({ ip }) => listAddressHolders(simulation, ip))
@@ -69,7 +75,10 @@ export function setSimulatedKeepalived(
   updateSharedIpHeldSinceTimes(simulation)
 }
 
-/** Returns the balancers that clients reach: the holders of the shared address, or all balancers if there is none. */
+/**
+ * Returns the load balancers that get client traffic. With a floating IP address, these are the balancers that hold the address.
+ * Without a floating address, all balancers get traffic.
+ */
 export function listBalancersReachableByClients(
   simulation: Simulation,
   balancers: readonly string[],

@@ -5,20 +5,26 @@ export interface SimulatedService {
   spec: ServiceSpec
   createdMs?: number
   changedMs?: number
-  /** The tasks in the last slots that an update has not replaced, with their spec. */
+  /**
+   * After an update has paused halfway: the number of tasks that still run the old spec, and that spec. These tasks have
+   * the highest slot numbers.
+   */
   kept?: { spec: ServiceSpec; count: number }
   update?: 'paused' | 'rollback_completed'
-  /** The spec that the swarm has rolled back. */
+  /** After a failed update was rolled back automatically: the spec of the failed update. */
   undone?: ServiceSpec
-  /** The nodes on which the tasks have ended with their engine, and were not restarted. */
+  /** The nodes on which this service's tasks exited when Docker stopped, and were not restarted afterwards. */
   endedOn?: string[]
-  /** The hostname of the node that gets the first task, as long as it fits. */
+  /** Hostname of the preferred node for the service's first task. Ignored if that node cannot run the task. */
   firstOn?: string
-  /** True while a copy of the service loads a dump. */
+  /** True while a restore runs a temporary copy of this service to load a database dump. */
   hasLoader?: true
 }
 
-/** The records of where volumes lie. `rest` is what follows the birth time. */
+/**
+ * runbook records in the swarm which host holds each volume. `bornMs` is the volume's creation time, and `rest` holds the
+ * remaining fields of the record, unparsed.
+ */
 export interface SimulatedVolumeHosts {
   [volume: string]: { host: string; bornMs?: number; rest: string; createdMs?: number }
 }
@@ -28,20 +34,26 @@ export interface SimulatedStack {
   networks?: { [name: string]: ApiNetwork }
   deployedMs?: number
   homes?: SimulatedVolumeHosts
-  /** The records of releases, by the number and the outcome that end their names, such as `7` and `7_done`. */
+  /**
+   * The stack's deployment history, keyed by release number and outcome. For example, `7` is written when release 7 starts and
+   * `7_done` when it succeeds.
+   */
   records?: { [suffix: string]: { text: string; run: string; createdMs?: number } }
   /** The secrets and configs that runbook has created, by `secret NAME` or `config NAME`. */
   objects: { [name: string]: { playbook: string; id?: string; content?: string } }
 }
 
 /**
- * The simulated registries have every image, and tell no digest, which would be made up. `shared.images` lists exceptions by
- * the image's name: a digest, 'missing', 'crashing', 'unhealthy', 'ending' for a program that exits with 0, or 'failing command' if only
- * the command before a release fails.
+ * By default, every image exists in the simulated registries, and they report no digest because we would have to invent it. Tests
+ * can override that per image name in `shared.images`, with one of these values:
+ * - a digest
+ * - 'missing', 'crashing' or 'unhealthy'
+ * - 'ending': the program exits with code 0
+ * - 'failing command': the service runs, but the command that runs before a deployment fails
  */
 export type SimulatedImages = { readonly [image: string]: string }
 
-/** Stops the tasks on a node. Each exits with 0, so only `condition: any` brings it back. */
+/** Stops all tasks on a node. The tasks exit with code 0, so a task stays down unless its restart policy has `condition: any`. */
 export function endTasksOnNode(stacks: { [name: string]: SimulatedStack }, node: string): void {
   const services = Object.values(stacks).flatMap(stack => Object.values(stack.services))
   for (const service of services) {

@@ -14,11 +14,14 @@ export interface StorageHost {
   curl: string
   cutOff: boolean
   ownDisk: boolean
-  /** True if the host's /etc/fstab has the shared folder. */
+  /** True if the host's /etc/fstab has an entry for the shared image folder. */
   canMount?: boolean
-  /** True if the DTR replica has started without the share. Its container keeps the local folder until it starts again. */
+  /**
+   * True if the DTR replica started while the shared folder was not mounted. Its container then keeps using the local folder
+   * under the mount point until the container is restarted.
+   */
   isMemberOnOwnDisk?: boolean
-  /** True if the server refuses the handle of the registry's mount. A new mount works. */
+  /** True if the registry's NFS mount has a stale file handle. Mounting the export again fixes that. */
   isStale?: boolean
 }
 

@@ -37,7 +37,9 @@ export interface SimulatedUcp {
   served?: { [host: string]: string }
   /** CA certificate (PEM) that each manager's controller loaded at its last restart. */
   servedCa?: { [host: string]: string }
-  /** Which of UCP's two databases still list the lost managers after `docker swarm init --force-new-cluster`. */
+  /**
+   * After `docker swarm init --force-new-cluster`: whether each of UCP's two databases still lists the lost managers as members.
+   */
   stale?: { etcd: boolean; auth: boolean }
 }
 
@@ -66,8 +68,8 @@ export function findControllerOnHost(
 ): { readonly ucp: SimulatedUcp; readonly healthy: boolean } | undefined {
   const ucp = getSimulatedUcp(simulation)
   const swarm = findSwarmOfHost(simulation, host)
-  // A quorum recovery creates a new swarm. The managers left out of it may come back and continue the old swarm.
-  // The simulated UCP works in both swarms.
+  // Recovering from a lost quorum creates a new swarm, but the dropped managers may come back and keep running the old swarm. The
+  // simulated UCP works in both swarms.
   const isInFormerSwarm = swarm?.id.startsWith(`${ucp?.swarm ?? ''}-as-it-was`) === true
   if (!ucp || !swarm || !(isInFormerSwarm || swarm.id === ucp.swarm) || !isEngineUp(simulation, host))
     return undefined
@@ -81,7 +83,9 @@ export function findControllerOnHost(
   return { ucp, healthy: responds && seesLeader(simulation, swarm.swarm, host) && hasHealthyDatabases }
 }
 
-/** Returns the names in a manager's certificate: those given at installation, and those in its node's label. */
+/**
+ * Returns the host names (SANs) in a manager's certificate. They come from UCP's installation and from a label on the swarm node.
+ */
 export function listCertificateNames(simulation: Simulation, host: string): readonly string[] {
   const label = findNodeOfHost(simulation, host)?.node.labels['com.docker.ucp.SANs'] ?? ''
   return [...(getSimulatedUcp(simulation)?.sans ?? []), ...label.split(',').filter(name => name !== '')]

@@ -245,7 +245,10 @@ function simulateUpgrade(
   }
 }
 
-/** Upgrades the simulated UCP on all nodes. If `holdsWorkers` is true, workers only get a label that postpones their upgrade. */
+/**
+ * Upgrades the simulated UCP on all nodes. If `holdsWorkers` is true, the workers keep the old version for now, and get a label
+ * that postpones their upgrade.
+ */
 function finishUpgrade(simulation: Simulation, host: string, image: string, holdsWorkers: boolean): Exit {
   const ucp = getSimulatedUcp(simulation)
   const swarm = findSwarmOfHost(simulation, host)?.swarm

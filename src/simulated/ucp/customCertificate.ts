@@ -8,7 +8,7 @@ import { commandNotFound } from '../docker/errors.ts'
 import { listContainersOnHost, isEngineUp, ensureEngineState, readEngineState } from '../state/docker.ts'
 import { findControllerOnHost, getSimulatedUcp, deleteKeysWhere } from '../state/ucp.ts'
 
-/** Simulates replacing UCP's certificate. A controller serves the files that it loaded at its last start. */
+/** Simulates replacing UCP's TLS certificate. Each UCP controller keeps serving the old certificate until it is restarted. */
 export const customCertificateSimulator: Simulator = (line, host, simulation) => {
   const [program, ...args] = line.argv
   const { name: scriptName, args: [scriptArg = ''] = [] } = parseScriptCall(line) ?? {}
