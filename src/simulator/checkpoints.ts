@@ -12,7 +12,7 @@ export interface IdleState {
   readonly simulation: Simulation
   readonly nowMs: number
   readonly run: Run
-  /** The cached facts about the hosts. Absent until the run has gathered facts. */
+  /** Cached results of the read-only queries to the hosts. Undefined until the run has queried the hosts. */
   readonly knowledge?: FactCache
   readonly secrets: ReadonlySet<string>
 }
@@ -38,7 +38,8 @@ export function createSimulationCheckpoint(
   return {
     calls: remoteCallCount,
     nowMs,
-    // A run that starts here numbers its sequences anew, and must not find the logs of earlier ones under those names.
+    // Hosts log each batch of steps ("sequence") under a numbered name. A run that starts from this checkpoint restarts the
+    // numbering, so drop the old logs to avoid name collisions.
     simulation: JSON.stringify({ ...simulation, hosts: mapValues(simulation.hosts, withoutSequenceLogs) }),
     run: { ...run, steps: new Map(run.steps) },
     observed: { facts: new Map(cache.latest()), refs: freshQueries },
@@ -105,7 +106,7 @@ function mayJobResultBeNeeded(job: string, run: Run): boolean {
   return Number(attempt) >= oldestLiveAttempt
 }
 
-/** Matches timestamp properties in JSON. Their names end in `Ms`. Durations such as `afterMs` are excluded. */
+/** Matches timestamps in JSON by their property names, which end in `Ms`. Does not match durations such as `afterMs`. */
 const TIMESTAMP = /(FromMs|(?<!fter)Ms)":(\d+)/g
 
 function normalizeTimestampsForHashing(stateJson: string, nowMs: number): string {

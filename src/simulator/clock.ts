@@ -8,7 +8,8 @@ const PACED_STEP_MS = 100
 
 /**
  * Creates a simulated clock that jumps to the next timer as soon as Node has no promise callbacks left to run.
- * `sleepers` returns the number of pending timers. `paceDuring` keeps pace with a real clock until some real work has ended.
+ * - `sleepers` returns the number of pending timers.
+ * - `paceDuring` slows the clock to the speed of `realClock` until the promise `work` settles, such as a prompt to the user.
  */
 export function createVirtualClock(startMs: number): VirtualClock & {
   readonly sleepers: () => number

@@ -23,15 +23,18 @@ export interface SimulatorOptions {
   readonly heard?: (host: HostName, line: CommandLine, how: 'probe' | 'exec') => void
   /** If true, throws when a supposedly read-only command changes the simulated state. This check is slow. */
   readonly guardProbes?: boolean
-  /** If true, hosts forget finished jobs, as if their disk had been wiped. */
+  /** If true, hosts do not keep the results of finished commands, as if their disks had been wiped. */
   readonly forgetJobs?: boolean
-  /** If true, written files note the time, so that backups age. Simulations that are compared do without. */
+  /**
+   * If true, files get a modification time, so that simulated backups have an age. Leave this off when
+   * comparing simulated states.
+   */
   readonly datesFiles?: boolean
-  /** Returns a host's uptime, which determines the age of leases. Defaults to the virtual time. */
+  /** Returns a host's uptime, from which the age of a lock on that host is computed. Defaults to the simulated clock's time. */
   readonly uptimeSeconds?: (host: HostName) => number
 }
 
-/** What a simulated host keeps of a sequence, among its jobs. */
+/** The progress log of a batch of steps that a host runs by itself (a "sequence"). Stored in the simulated host's `jobs`. */
 type SequenceRecord = { log?: string[]; isStopped?: boolean }
 
 const NOT_MODELLED_CODE = 127
@@ -175,7 +178,8 @@ export function connectSimulator(
         host.files[path] = { content: before + new TextDecoder().decode(Buffer.concat(parts)), mode }
         return { code: 0, stdout: '', stderr: '' }
       },
-      // Through `this`, a copy of the session that replaces `exec` also gets the commands of a sequence.
+      // Pass `this` rather than a fixed session. If a caller copies the session and overrides `exec`, the override then also sees
+      // the commands that run inside a batch of steps.
       sequence(sequence) {
         return simulateSequence(this, sequence)
       },

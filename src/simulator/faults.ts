@@ -62,7 +62,7 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
       }
     }
     const wrapSession = (isOutsideSequence: boolean): SimulatedSession => ({
-      // Do not count a query inside a sequence as read-only, because the rest of the sequence changes the host.
+      // A query inside a batch of steps ("sequence") does not count as read-only, because the rest of the batch changes the host.
       probe(lines, options) {
         const allFailed = lines.map(() => failed)
         return inject(() => session.probe(lines, options), allFailed, isOutsideSequence)
@@ -84,7 +84,9 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
       ...(session.appendToLog && { appendToLog: session.appendToLog }),
       close: () => session.close(),
     })
-    /** Runs a sequence step by step, so that each check and effect counts as a separate call. */
+    /**
+     * Runs a batch of steps ("sequence") with a separate remote call per check and command, so that a fault can hit any of them.
+     */
     async function runSequence(sequence: Sequence): Promise<SequenceStop | undefined> {
       let finishedSteps = 0
       const listener = {
@@ -101,7 +103,8 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
       try {
         return await simulateSequence(wrapSession(false), { ...sequence, listener })
       } catch (error) {
-        // If only the reply was lost, the host still runs the rest of the sequence.
+        // If the connection dropped or runbook was killed after sending the call, a real host would
+        // still run the remaining steps.
         if (fault?.kind === 'reply-lost' || fault?.kind === 'killed-after')
           await simulateSequence(session, {
             name: sequence.name,
@@ -115,7 +118,10 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   }
 }
 
-/** A read-only query changes nothing, so a fault after it equals one before it. That spares testing the same case twice. */
+/**
+ * A read-only query changes nothing, so a failure just after the query has the same effect as a failure just before it. Converts
+ * the "after" fault to the "before" fault, so that the same case is not simulated twice.
+ */
 export function toEquivalentFaultBeforeQuery(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault

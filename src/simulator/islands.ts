@@ -1,11 +1,18 @@
-// A simulation has one of most products. Hosts that are cut off as a copy form an island, which has its own.
+// A simulation normally has a single instance of most products, such as UCP or DTR. When a backup is restored on spare hosts,
+// these hosts are isolated from the original cluster and need their own instances. We call such a group of hosts an "island".
 import type { HostName } from '../plan/step.ts'
 import type { Simulation } from './simulation.ts'
 
-/** An island's name, and the beginnings of the keys of `Simulation.shared` that it has for itself. */
+/**
+ * A group of simulated hosts that is isolated from the original cluster. The group has its own values for the keys of
+ * `Simulation.shared` that start with a prefix in `ownKeys`.
+ */
 type Island = { name: string; ownKeys: string[] }
 
-/** Returns the simulation as a host sees it; without a host, as the original's clients do. Changes go through. */
+/**
+ * Returns the part of the simulation that a host can see: spare hosts and the original cluster do not see each other. Without
+ * `host`, returns the original cluster's view. Writes to the returned view change the underlying simulation.
+ */
 export function viewFromHost(simulation: Simulation, host: HostName = ''): Simulation {
   const islands = simulation.shared['islands'] as { readonly [host: HostName]: Island } | undefined
   if (!islands) return simulation

@@ -21,7 +21,8 @@ export function classifySimulatedRunOutcome(
 ): CaseOutcome {
   if (result.run.outcome === 'done') {
     const actualState = serializeSimulationWithoutJobsAndTimestamps(result.simulation)
-    // A rescue runs only after a failure, so the undisturbed run lacks what it leaves on the hosts.
+    // A `rescue` step runs only after a failure, so its changes are missing from the fault-free run. If such a step ran, a
+    // different final state is expected.
     const wasRescued = plan.steps.some(
       ({ id, cleanup }) => cleanup?.part === 'rescue' && result.run.steps.get(id)?.touched,
     )

@@ -28,7 +28,7 @@ export interface Rehearsal {
   readonly diverged: readonly { readonly fault: Fault; readonly where: string }[]
   /** Number of cases that stopped, by design, to ask the operator about an unknown outcome. */
   readonly inDoubt: number
-  /** Success checks that did not pass after the run without faults. */
+  /** The steps' postconditions that do not hold at the end of the fault-free run. */
   readonly unfaithful: readonly string[]
   /** Steps whose executed commands differ from the planned commands. */
   readonly unplanned: readonly string[]
@@ -82,7 +82,8 @@ async function compareWithPreview(
   const { facts: before } = await observeSimulatedFacts(plan, setup, setup.simulation)
   const { facts: after } = await observeSimulatedFacts(plan, setup, faultFreeRun.simulation)
   const goalChecks = new Map<string, Check>()
-  // Skip steps with a temporary effect, such as draining a host, because a later step or a cleanup reverses that effect.
+  // Skip steps whose effect is temporary, such as draining a host. A later step reverses the effect, so their
+  // postconditions do not hold at the end.
   const lasting = plan.steps.filter(
     ({ onlyFor, within, cleanup }) =>
       !within && cleanup?.part !== 'rescue' && !onlyFor?.every(check => checkHolds(check, after)),
@@ -95,7 +96,8 @@ async function compareWithPreview(
     const ran = faultFreeRun.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
-    // Expect a step's commands to have run if the plan predicted so. For a conditional step, expect them only if any did run.
+    // Compare the commands that ran with the plan's prediction. A step predicted as 'depend' may or may not run, so its commands
+    // are compared only if at least one of them ran.
     const runs = forecasts.get(id) === 'run' || (forecasts.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonicalJson(ran) === canonicalJson(planned)) return []

@@ -12,7 +12,7 @@ export interface RunnerChannel {
   readonly closed: AbortSignal
 }
 
-/** Runs a sequence that has come over SSH, and reports as a host's runner does. */
+/** Runs a batch of steps ("sequence") received over SSH, and reports progress in the same format as runner.sh on a real host. */
 export async function serveSequence(
   { name, steps: calls }: { readonly name: string; readonly steps: readonly RunnerCall[] },
   fence: Fence | undefined,

@@ -9,11 +9,15 @@ import { classifyCommandResultByGlobs } from '../plan/shellCheck.ts'
 
 /** A session to a simulated host. */
 export interface SimulatedSession extends Session {
-  /** Adds lines to the log of a sequence. Returns false once the sequence has been recalled. */
+  /**
+   * Appends to the progress log of a batch of steps ("sequence"). Returns false if runbook has told the host to stop that batch.
+   */
   readonly appendToLog?: (name: string, lines: readonly ('begun' | 'done')[]) => boolean
 }
 
-/** Does what a host's runner does, with one call per check and command. */
+/**
+ * Simulates runner.sh, which runs a batch of steps ("sequence") on a host. Makes separate session calls for checks and commands.
+ */
 export async function simulateSequence(
   session: Pick<SimulatedSession, 'probe' | 'exec' | 'write' | 'appendToLog'>,
   { name, steps, fence, stop, listener }: Sequence,

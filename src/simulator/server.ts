@@ -20,7 +20,7 @@ export interface SimulatorServers {
   readonly knownHosts: string
   /** The private key that all hosts accept, in OpenSSH format. */
   readonly clientKey: string
-  /** Returns the host with the address and port of its local server. */
+  /** Returns a copy of `host` whose address and port point to the loopback SSH server that simulates it. */
   at(host: Host): Host
   /** Drops the connections to one host, or to all hosts. Running jobs continue. */
   dropConnections(name?: HostName): void

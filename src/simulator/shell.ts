@@ -28,7 +28,10 @@ export interface Job {
   readonly done: Promise<void>
 }
 
-/** All hosts share one process. After this many calls the others get a turn, or their shells would seem not to start. */
+/**
+ * All simulated hosts run in one process. A shell yields to the event loop after this many calls, because otherwise the shells of
+ * other hosts would appear to hang at startup.
+ */
 const CALLS_PER_TURN = 16
 const HANDOVER_MS = 500
 const SUCCESS_STATUS: Reply['status'] = ['0']
@@ -243,7 +246,8 @@ async function replyToStatelessCall(
   session: Session,
 ): Promise<Reply> {
   switch (call.call) {
-    // Simulated hosts cannot run the combined curl call. Fail it, so that the client runs each query separately.
+    // A 'joint' call merges several queries into one curl command, which simulated hosts cannot run. If the call fails, runbook
+    // falls back to running each query separately.
     case 'joint':
       return { status: ['127'] }
     case 'fallback':
@@ -331,7 +335,8 @@ async function startOrReuseJobAndAwaitExit(
 ): Promise<Exit> {
   const job = jobs.get(call.name) ?? startJob(session, call, fence)
   jobs.set(call.name, job)
-  // As on a real host, a slow command is handed over.
+  // Like a real host, wait briefly for the command. If the command takes longer, reply without an exit code. runbook then asks
+  // for the result later, by the job's name.
   await resultWithinTimeout(job.done, HANDOVER_MS)
   const wasRejectedBeforeItStarted = job.error instanceof Fenced
   if (wasRejectedBeforeItStarted) jobs.delete(call.name)

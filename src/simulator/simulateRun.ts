@@ -174,7 +174,7 @@ export async function simulateFromCheckpoint(
       isOutcomeKnown = error instanceof OutcomeAlreadyKnown
       if (!isOutcomeKnown && !(error instanceof ControllerKilled)) throw error
     }
-    // Replaying the journal must produce the same step states as the live run.
+    // Consistency check: rebuilding the run from its logged events must give the same step states as the run itself.
     if (run && serializeSteps(run) !== serializeSteps(replayEvents(plan, events, from?.run)))
       throw new Error('the journal read back is another run')
     if (isOutcomeKnown || run?.outcome === 'done' || part === faults.length) break

@@ -3,10 +3,13 @@ import type { Exit } from '../plan/exit.ts'
 import type { HostName } from '../plan/step.ts'
 
 export interface HostLeaseState {
-  /** Leases in order of epoch, starting at 1. `beatSeconds` is the host's uptime at the last heartbeat. */
+  /**
+   * All locks that runs have taken on this host, oldest first. A lock's number ("epoch") is its position, starting at 1.
+   * `beatSeconds` is the host's uptime when the lock was last renewed.
+   */
   leases: { nonce: string; record: string; beatSeconds: number; ended?: string }[]
   audit: string[]
-  /** Stored run records by relative path, as latin1 strings. */
+  /** The files that runbook stores on this host about its runs, keyed by relative path. Contents are latin1 strings. */
   kept: { [path: string]: string }
 }
 
@@ -33,9 +36,9 @@ export interface SimulatedHost {
   /** Files by path. Directory paths end with a slash. The content of a large file is 'sha256:' plus its digest. */
   files: { [path: string]: { content: string; mode: string; writtenMs?: number } }
   jobs: { [name: string]: MutableJson }
-  /** The host's leases, audit log and stored run records. */
+  /** runbook's own bookkeeping on this host: locks, the audit log, and files about earlier runs. */
   custody?: HostLeaseState
-  /** The state of each product's simulation on this host. */
+  /** Per-host state of the simulated software, under keys such as `docker` or `registry`. */
   state: { [key: string]: MutableJson }
 }
 

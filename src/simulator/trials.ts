@@ -76,9 +76,8 @@ export async function createFaultCaseRunner(
           if (!areAllFaultsInjected) return false
           const stateHash = hashIdleState(plan, state)
           const known = outcomes.get(stateHash)
-          // If an earlier test reached the same state, stop and reuse that test's outcome.
-          // If that test did not finish its run, reuse the outcome only when no resume is left, since a resume might still
-          // succeed.
+          // If an earlier test case reached the same state, stop and reuse its outcome. The exception is an earlier case whose
+          // run did not finish: as long as this case can still resume, it might succeed where the earlier case did not.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
@@ -92,8 +91,8 @@ export async function createFaultCaseRunner(
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { stateHash, part } of visited)
         if (part === result.part) outcomes.set(stateHash, { end, secrets })
-      // This test skipped the start and the end of the run, because earlier tests had already simulated them.
-      // A secret from one part could leak in another, so search across the parts too.
+      // This test case may have skipped the start and the end of the run, because earlier cases already simulated them. A secret
+      // that is loaded in one part could be leaked in another part, so also search across the parts.
       const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
       const newSecrets = [...secrets].filter(secret => !faultFreeRun.secrets.has(secret))
       return {
