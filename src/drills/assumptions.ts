@@ -72,7 +72,7 @@ export function withAssumedSteps(planned: PhasePlan, phase: Phase, topology: Top
   if (assumed.size === 0) return planned
   const repairs = (step: Step): boolean => isProcedure && ['step.command', 'step.http'].includes(step.kind)
   const replace = (step: Step): Step => {
-    const { onlyFor, ...rest } = step
+    const { onlyFor, loop: _runsOnce, ...rest } = step
     const exec = repairs(step) ? scriptCommand(':', ASSUMED_REPAIR_SCRIPT_NAME, []) : { argv: ['true'] }
     const isDone = !isProcedure && step.goal.length > 0
     const run = isDone ? [] : [{ exec, timeoutSeconds: 30 }]

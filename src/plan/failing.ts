@@ -4,6 +4,11 @@ import { isUndo } from './reversible.ts'
 import type { HostName, Plan, Step, StepId } from './step.ts'
 import { stepIdWithoutHost } from './stepId.ts'
 import { createExcludedHostDependencyFinder } from './without.ts'
+import { getTemplateId } from './itemValues.ts'
+
+/** Identifies the same work on all hosts. The items of a loop count as its template, since each host has its own list. */
+export const getWork = (step: Step): string =>
+  stepIdWithoutHost(step.isItem ? { ...step, id: getTemplateId(step.id) } : step)
 
 /** Tracks the failed hosts of step groups that tolerate some failures (`mayFail`). */
 export class FailedHosts {
@@ -39,9 +44,7 @@ export function listContinuableSteps(
       ({ id }) => !isDone(id),
     )
   const needsFailedHost = createExcludedHostDependencyFinder(plan, failedHosts)
-  const workOnOtherHosts = new Set(
-    plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(stepIdWithoutHost),
-  )
+  const workOnOtherHosts = new Set(plan.steps.filter(({ host }) => !failedHosts.includes(host)).map(getWork))
   const postponed = new Set<StepId>()
   /** The dependencies of each postponed step. Steps that depended on the postponed step wait for these instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()
@@ -56,7 +59,7 @@ export function listContinuableSteps(
       continue
     }
     postponed.add(step.id)
-    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(stepIdWithoutHost(step)))
+    if (!isBlocked && isPlaybookStep && workOnOtherHosts.has(getWork(step)))
       bypassed.set(step.id, dependencies)
   }
   return continuable

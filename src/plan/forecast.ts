@@ -71,7 +71,8 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
     const byCondition = forecastBySkipConditions(step, expectedFacts, partlyKnownKeys, effectTracker)
     const needed = byCondition === 'run' || byGoal === BE_SKIPPED ? byGoal : byCondition
     const after = needed === 'run' ? findStepsThatMayFixChecks(step, failingChecks, activeSteps) : []
-    const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
+    const mayBeLeftOut = (step.given !== undefined && !step.onlyFor) || step.loop !== undefined
+    const isUnsure = after.length > 0 || (needed === 'run' && mayBeLeftOut)
     const will = isUnsure || (needed === BE_SKIPPED && changedBy.length > 0) ? BE_DECIDED_AT_RUN_TIME : needed
     effectTracker.add(step, will !== BE_SKIPPED)
     let lowest = margins

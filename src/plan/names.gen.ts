@@ -396,6 +396,7 @@ export type FactName =
   | 'step.git'
   | 'step.group'
   | 'step.http'
+  | 'step.items'
   | 'step.keys'
   | 'step.later'
   | 'step.line'

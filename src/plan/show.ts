@@ -3,16 +3,18 @@ import { DOWNLOADS_DIR } from './fileCopies.ts'
 import type { HttpRequest } from './httpRequest.ts'
 import { quote } from './quote.ts'
 import { abbreviateReference } from './sopsFile.ts'
-import type { Check, Command, ImageCopy, Op, StoreAddress, Transfer, Value } from './step.ts'
+import type { Check, Command, FactRef, ImageCopy, Op, StoreAddress, Transfer, Value } from './step.ts'
 import { withScriptAsWritten } from './strictScript.ts'
 import { hideUrlPasswords } from './urlPasswords.ts'
 import { escapeForDisplay, escapeToOneLine } from './visible.ts'
+import { findItemAnswer, isItemQuery, pickByPath } from './itemValues.ts'
 
 /** Formats a plan value for display. Secrets and files appear as references. Control characters are not escaped. */
 export function showValue(value: Value): string {
   if (typeof value === 'string') return value
   if ('secret' in value) return `secret://${abbreviateReference(value.secret)}`
   if ('encoded' in value) return `${value.as}(${showValue(value.encoded)})`
+  if ('fact' in value && isItemQuery(value.fact)) return showItem(value)
   if ('fact' in value && value.default !== undefined)
     return `\${{ ${value.pick} | default: "${showValue(value.default)}" }}`
   if ('fact' in value && isExpression(value.pick)) return `\${{ ${value.pick} }}`
@@ -23,6 +25,12 @@ export function showValue(value: Value): string {
   if ('join' in value) return value.join.map(showValue).join('')
   if ('run' in value) return { id: 'RUN', first: 'RUN', operator: 'OPERATOR', answer: 'ANSWER' }[value.run]
   return `"${showValue(value.json)}"`
+}
+
+function showItem({ fact, pick }: { readonly fact: FactRef; readonly pick: string }): string {
+  const item = pickByPath(findItemAnswer(fact), pick)
+  if (item === undefined) return `\${{ ${pick.replace('facts.', '')} }}`
+  return typeof item === 'string' ? item : JSON.stringify(item)
 }
 
 /** True if the text is a playbook expression about `machine` or `facts`, still unevaluated because the host was not queried. */
@@ -125,5 +133,6 @@ export function showCheck(check: Check): string {
 
 function showArgument(value: Value): string {
   const text = escapeForDisplay(showValue(value))
-  return typeof value === 'string' ? quote(text) : text
+  const isKnown = typeof value === 'string' || JSON.stringify(value).includes('"loopItemJson":"')
+  return isKnown ? quote(text) : text
 }

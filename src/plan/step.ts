@@ -1,6 +1,7 @@
 /** The data types of a plan. They depend on no other part of runbook and on no specific software such as Docker. */
 
 import type { ControllerRequest } from './controllerRequest.ts'
+import type { ItemLoop } from './itemLoop.ts'
 import type { KindName } from './names.gen.ts'
 import type { Touches } from './sideEffects.ts'
 import type { Prompt, Wait } from './waitingOps.ts'
@@ -332,8 +333,12 @@ export interface Step extends Change {
   readonly mayFail?: { readonly group: string; readonly hosts: number }
   /** The enclosing groups that have `rescue` or `always`, without the group that the step itself cleans up. */
   readonly within?: readonly string[]
-  /** Set for a step under `rescue` or `always` of a group. */
-  readonly cleanup?: { readonly group: string; readonly part: CleanupPart }
+  /** Set for a step under `rescue` or `always` of a group. `continues` is set if the run goes on after the rescue. */
+  readonly cleanup?: { readonly group: string; readonly part: CleanupPart; readonly continues?: true }
+  readonly loop?: ItemLoop<FactRef, Check>
+  /** Never stored: true for the step of one item. `template` is set for the empty step that takes a template's place. */
+  readonly isItem?: true
+  readonly template?: Step
   /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
   readonly opaque?: true
   /** A `when` condition that could not be evaluated during planning, and the host query (`ask`) that it depends on. */
@@ -415,6 +420,8 @@ export interface Continuation {
   readonly repeatsFrom?: string
   /** The answers to the playbook's `facts:`, which stay as the first run has read them. */
   readonly answers: { readonly [factKey: string]: Json }
+  /** The lists that loops have read, as JSON. */
+  readonly lists?: { readonly [listKey: string]: string }
 }
 
 /** The part of a playbook that `--only` selects. */

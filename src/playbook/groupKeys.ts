@@ -11,6 +11,14 @@ export function reportMisplacedGroupKeys(step: CustomStep, path: Path, report: R
     reject('inherit', "'inherit' goes with 'uses'", "delete it: a group sees its playbook's variables anyway")
   if (step.outputs !== undefined && step.steps === undefined)
     reject('outputs', "'outputs' goes with 'steps'", 'write it on a group, or at the top of the step file')
+  if (step.maxItems !== undefined && step.forEach === undefined)
+    reject('maxItems', "'maxItems' goes with 'forEach'", 'delete it')
+  if (step.continueAfterRescue && !step.rescue?.length)
+    reject(
+      'continueAfterRescue',
+      "'continueAfterRescue' goes with 'rescue'",
+      "add a step under 'rescue', such as a 'show'",
+    )
   if (step.onChange !== undefined && (step.rescue ?? step.always) !== undefined)
     reject(
       'onChange',

@@ -210,6 +210,8 @@ function resolveStep(
     ...placement,
     ...(when !== undefined && { when }),
     ...(forEach !== undefined && { forEach }),
+    ...(step.maxItems !== undefined && { maxItems: step.maxItems }),
+    ...(step.continueAfterRescue && { continueAfterRescue: true }),
     ...(risk !== undefined && { risk }),
     ...(step.confirm !== undefined && { confirm: step.confirm }),
     ...(onChange !== undefined && { onChange }),

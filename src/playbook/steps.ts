@@ -23,6 +23,8 @@ export interface StepSpec {
   readonly when?: string
   /** A list, a map or an expression that yields one. The step is repeated for each entry. */
   readonly forEach?: Json
+  readonly maxItems?: number
+  readonly continueAfterRescue?: true
   readonly risk?: Risk
   /** Names of earlier steps. This step runs only if one of them changed something. */
   readonly onChange?: readonly string[]

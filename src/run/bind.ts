@@ -5,6 +5,10 @@ import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import { explainHowValueChangesPath } from '../plan/valueInPath.ts'
 import type { Runtime } from './runtime.ts'
 import { errorMessage } from '../hosts/errors.ts'
+import { findItemAnswer, isItemQuery, pickByPath } from '../plan/itemValues.ts'
+
+const nameValue = (ref: FactRef, pick: string): string =>
+  isItemQuery(ref) ? pick.replace('facts.', '') : pick
 
 /** Thrown if a value needed at run time is unavailable: the host query failed, or its answer lacks the requested field. */
 export class UnboundValueError extends Error {
@@ -12,10 +16,9 @@ export class UnboundValueError extends Error {
   readonly ref: FactRef
   constructor(ref: FactRef, pick: string, why?: string) {
     const name = ref.fact === 'step.later' && isObject(ref.args) ? ref.args['name'] : undefined
-    const problem =
-      typeof name === 'string'
-        ? `facts.${name} has no value on ${ref.host}`
-        : `${ref.fact} on ${ref.host} gave no value for '${pick}'`
+    let problem = `${ref.fact} on ${ref.host} gave no value for '${pick}'`
+    if (isItemQuery(ref)) problem = `${nameValue(ref, pick)} is neither a text nor a number on ${ref.host}`
+    else if (typeof name === 'string') problem = `facts.${name} has no value on ${ref.host}`
     super(`${problem}${why === undefined ? '' : `: ${why}`}`)
     this.ref = ref
   }
@@ -25,7 +28,7 @@ export class UnboundValueError extends Error {
 export class UnsafeValueError extends UnboundValueError {
   constructor(ref: FactRef, pick: string, problem: string) {
     super(ref, pick)
-    this.message = `${pick} on ${ref.host} ${problem}; the command was not started`
+    this.message = `${nameValue(ref, pick)} on ${ref.host} ${problem}; the command was not started`
   }
 }
 
@@ -101,7 +104,7 @@ export async function bindValue(value: Value, runtime: Runtime, readFact: LateFa
         answer: JSON.stringify(runtime.answer ?? null),
       }[value.run] ?? ''
     )
-  const answer = await readFact(value.fact, value.pick)
+  const answer = isItemQuery(value.fact) ? findItemAnswer(value.fact) : await readFact(value.fact, value.pick)
   const picked = pickByPath(answer, value.pick)
   const isEmpty =
     answer !== undefined && ['""', '[]', 'false', 'null'].includes(JSON.stringify(picked ?? null))
@@ -128,14 +131,4 @@ function containsSecret(value: Value, runtime: Runtime): boolean {
   if ('encoded' in value) return containsSecret(value.encoded, runtime)
   if ('join' in value) return value.join.some(part => containsSecret(part, runtime))
   return 'fact' in value && runtime.facts.get(value.fact.fact)?.secret === true
-}
-
-function pickByPath(answer: Json | undefined, path: string): Json | undefined {
-  let current: Json | undefined = answer
-  if (path === '') return current
-  for (const key of path.split('.')) {
-    if (typeof current !== 'object' || current === null) return undefined
-    current = (current as { readonly [key: string]: Json })[key]
-  }
-  return current
 }

@@ -13,19 +13,26 @@ import { hasFailedRequest } from './sentRequests.ts'
 import type { ExecuteOptions, StepContext } from './stepContext.ts'
 
 export class Cleanup {
-  private readonly plan: Plan
   private readonly recorder: Recorder
   private readonly context: StepContext
   private readonly options: Pick<ExecuteOptions, 'width' | 'onlyCleansUp' | 'requests'>
-  private readonly stepsByHost: ReadonlyMap<HostName, readonly Step[]>
+  private readonly hostIndexes = new WeakMap<Plan, ReadonlyMap<HostName, readonly Step[]>>()
 
-  constructor(plan: Plan, recorder: Recorder, context: StepContext, options: ExecuteOptions) {
-    this.plan = plan
+  constructor(recorder: Recorder, context: StepContext, options: ExecuteOptions) {
     this.recorder = recorder
     // A stop request is one of the reasons for a cleanup, so it must not cancel the cleanup's waits and retries.
     this.context = { ...context, stop: new AbortController().signal }
     this.options = options
-    this.stepsByHost = Map.groupBy(plan.steps, ({ host }) => host)
+  }
+
+  private get plan(): Plan {
+    return this.recorder.plan
+  }
+
+  private get stepsByHost(): ReadonlyMap<HostName, readonly Step[]> {
+    return this.hostIndexes.getOrInsertComputed(this.plan, ({ steps }) =>
+      Map.groupBy(steps, ({ host }) => host),
+    )
   }
 
   /** Cleans up on these hosts, or on all. No step may be running. */

@@ -1,6 +1,6 @@
 /** Decides which `rescue` and `always` steps are due in a run that cannot go on. Pure. */
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
-import type { Run, StepRun } from './fold.ts'
+import type { Run } from './fold.ts'
 
 export interface DueCleanup {
   /** The steps that are due and not done, in plan order. */
@@ -32,8 +32,11 @@ export function findDueCleanup(
     const cleanupByHost = Map.groupBy(cleanupSteps, ({ host }) => host)
     for (const [host, steps] of cleanupByHost) {
       const ownBody = bodyByHost.get(host)
-      if (!isChosen(host) || !(ownBody ?? body).some(({ id }) => hasBegun(run.steps.get(id)))) continue
-      const isCutShort = steps[0]?.needs.some(need => blocking.has(need)) === true
+      if (!isChosen(host) || !(ownBody ?? body).some(({ id }) => hasBegun(id, run))) continue
+      const isBeingRescued = steps.some(
+        ({ id }) => run.detours?.get(id) === 'run' && run.steps.get(id)?.state !== 'done',
+      )
+      const isCutShort = isBeingRescued || steps[0]?.needs.some(need => blocking.has(need)) === true
       const open = steps.filter(
         ({ id, cleanup }) =>
           run.steps.get(id)?.state !== 'done' && (isCutShort || cleanup?.part === 'always'),
@@ -50,7 +53,9 @@ export function findDueCleanup(
   }
 }
 
-function hasBegun(step: StepRun | undefined): boolean {
+function hasBegun(id: StepId, run: Run): boolean {
+  const step = run.steps.get(id)
+  if (step?.skipped && run.detours?.has(id)) return false
   return step !== undefined && (step.state !== 'waiting' || (step.touched && !step.reopened))
 }
 

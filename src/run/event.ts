@@ -59,6 +59,15 @@ export type Failure =
       readonly hasEnded?: true
     })
 
+export const isKnownToHaveFailed = ({ why }: Failure): boolean =>
+  ['exit', 'fatal-line', 'goal-not-met'].includes(why)
+
+/** How a run goes on after a failure: without the steps in `skips`, and with the `rescue` steps in `steps`. */
+export interface Rescue {
+  readonly skips: readonly StepId[]
+  readonly steps: readonly StepId[]
+}
+
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
 /** How a step ended: 'already' needed no change, 'changed' made one, 'assumed' was declared done with `--assume`. */
 export type StepResult = 'already' | 'changed' | 'assumed'
@@ -126,6 +135,14 @@ export type Event = { readonly at: string } & (
    * The steps in `kept` are scheduled as usual, but do not repeat their work.
    */
   | { readonly kind: 'steps-reopened'; readonly steps: readonly StepId[]; readonly kept?: readonly StepId[] }
+  /** The list of a loop whose templates are `steps`. `finished` has the items' steps that a continued run does not repeat. */
+  | {
+      readonly kind: 'items-listed'
+      readonly step: StepId
+      readonly steps: readonly StepId[]
+      readonly items: readonly Json[]
+      readonly finished?: readonly StepId[]
+    }
   | { readonly kind: 'step-started'; readonly step: StepId; readonly attempt: number }
   | {
       readonly kind: 'op-started'
@@ -168,7 +185,12 @@ export type Event = { readonly at: string } & (
       readonly lacks?: string
       /** Set if the operator chose to skip the step. */ readonly skipped?: true
     }
-  | { readonly kind: 'step-failed'; readonly step: StepId; readonly failure: Failure }
+  | {
+      readonly kind: 'step-failed'
+      readonly step: StepId
+      readonly failure: Failure
+      readonly rescue?: Rescue
+    }
   | {
       readonly kind: 'run-ended'
       readonly outcome: Outcome

@@ -12,6 +12,7 @@ import { recordUnstartedSteps, Scheduler } from './scheduler.ts'
 import type { StepContext, ExecuteOptions } from './stepContext.ts'
 import { openSessions, type Runtime } from './runtime.ts'
 import { withStartTime } from '../plan/startTime.ts'
+import { withoutListedItems } from '../plan/listedItems.ts'
 
 /**
  * Executes a plan and returns the final state of the run. Host failures are recorded as events, not thrown.
@@ -22,9 +23,10 @@ export async function executePlan(
   dependencies: Runtime,
   options: ExecuteOptions,
 ): Promise<Run> {
-  const plan = withStartTime(approved, options.runId)
-  const runtime: Runtime = { ...dependencies, run: options.runId, firstRun: plan.continues?.first }
-  const recorder = new Recorder(plan, restoreRun(approved, options), runtime, options.emit)
+  const timed = withStartTime(withoutListedItems(approved), options.runId)
+  const runtime: Runtime = { ...dependencies, run: options.runId, firstRun: timed.continues?.first }
+  const recorder = new Recorder(timed, restoreRun(approved, options), runtime, options.emit)
+  const { plan } = recorder
   const sessions = options.sessions ?? openSessions(runtime.hosts, runtime.connect)
   const cache = createFactCache(options.observed.facts, options.observed.refs, runtime, sessions)
   const context: StepContext = {
@@ -45,11 +47,11 @@ export async function executePlan(
     recordDecisionsOnFailedRequests(recorder, options)
     await recordUnheardSteps(plan, options.past ?? [], recorder, context)
     recorder.noteFailuresOfKilledCleanup()
-    const cleanup = new Cleanup(plan, recorder, context, options)
+    const cleanup = new Cleanup(recorder, context, options)
     await cleanup.resume(options.assume?.step)
     const blockedSteps = options.onlyCleansUp
       ? []
-      : await new Scheduler(plan, recorder, context, cleanup, options).runSteps()
+      : await new Scheduler(recorder, context, cleanup, options).runSteps()
     if (options.signal.aborted || !isWaitingForAnswer(recorder.run)) await cleanup.start()
     const outcome = determineRunOutcome(recorder.run)
     const shownAs = outcome === 'failed' && findHarmlessEnding(recorder.run)

@@ -1,6 +1,9 @@
 import type { Digest, Plan, StepId } from '../plan/step.ts'
 import { isDrillEvent } from './drillEvent.ts'
-import type { Event, Failure, HeldStep, StepResult, Outcome } from './event.ts'
+import type { Event, Failure, HeldStep, StepResult, Outcome, Rescue } from './event.ts'
+import { planDigest } from '../plan/canonical.ts'
+import { getTemplateId } from '../plan/itemValues.ts'
+import { type Lists, listItemIds, withListedItems } from '../plan/listedItems.ts'
 
 export type StepState = 'waiting' | 'running' | 'done' | 'failed' | 'in-doubt'
 
@@ -33,6 +36,8 @@ export interface StepRun {
   readonly startedAt?: string
   readonly endedAt?: string
   readonly failure?: Failure
+  /** Set on a step that has failed, and that counts as done because the `rescue` steps in `by` take over. */
+  readonly rescued?: { readonly failure: Failure; readonly by: readonly StepId[] }
 }
 
 /** State of a run, computed from its events. */
@@ -47,6 +52,9 @@ export interface Run {
   readonly cleanup?: { readonly steps: readonly StepId[]; readonly repeat: readonly StepId[] }
   /** The last answer to each step's question. It outlasts failures and resumes, but not a cleanup of the step's group. */
   readonly answers?: ReadonlyMap<StepId, EventOfKind<'answered'>>
+  readonly lists?: Lists
+  /** The steps that a rescued failure leaves out, and the `rescue` steps that it makes due. */
+  readonly detours?: ReadonlyMap<StepId, 'skip' | 'run'>
 }
 
 const FIRST_OP = 0
@@ -56,8 +64,9 @@ export function attemptKey(step: StepId, attempt: number): string {
   return `${step}.${attempt}`
 }
 
-export function createRunState(id: string, plan: Plan, planDigest: Digest): Run {
-  return { id, plan: planDigest, steps: new Map(plan.steps.map(step => [step.id, NOT_STARTED])) }
+export function createRunState(id: string, plan: Plan, digest: Digest): Run {
+  const approved = plan.steps.filter(({ isItem }) => !isItem)
+  return { id, plan: digest, steps: new Map(approved.map(step => [step.id, NOT_STARTED])) }
 }
 
 /**
@@ -66,6 +75,12 @@ export function createRunState(id: string, plan: Plan, planDigest: Digest): Run 
  */
 export function applyEvent(run: Run, event: Event): Run {
   return advanceRun(run, event, copySteps)
+}
+
+/** Returns the plan with a step for each item that these events have listed. */
+export function withItemsOfJournal(plan: Plan, events: readonly Event[]): Plan {
+  if (!events.some(({ kind }) => kind === 'items-listed')) return plan
+  return withListedItems(plan, applyEvents(createRunState('', plan, planDigest(plan)), events).lists)
 }
 
 /** Like `applyEvent`, but mutates `run.steps` to avoid copying all steps for each event. */
@@ -99,7 +114,9 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
       return { ...run, cleanup: { steps: [...steps, ...event.steps], repeat: [...repeat, ...event.repeat] } }
     }
     case 'steps-reopened':
-      return reopenStepsAfterCleanup(withoutAnswers(run, event.steps), event, writable(run.steps))
+      return reopenStepsAfterCleanup(withoutDecisions(run, event.steps), event, writable(run.steps))
+    case 'items-listed':
+      return addItems(run, event, writable(run.steps))
     case 'sent-ahead':
       return { ...run, steps: markStepsSentInSequence(run, event, writable(run.steps)) }
     case 'came-back':
@@ -113,19 +130,20 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
     default: {
       const step = advanceStep(run, event)
       const answers = event.kind === 'answered' && { answers: new Map(run.answers).set(event.step, event) }
-      return { ...run, ...answers, steps: writable(run.steps).set(event.step, step) }
+      const detours = event.kind === 'step-failed' && event.rescue && addDetours(run, event.rescue)
+      return { ...run, ...answers, ...detours, steps: writable(run.steps).set(event.step, step) }
     }
   }
 }
 
 /** A run that was killed during a cleanup keeps its failures, so that the resume ends as the run would have ended. */
-function resetStepsForResume({ id: runId, plan, outcome, cleanup, answers }: Run, steps: StepMap): Run {
-  const wasKilledDuringCleanup = cleanup !== undefined && outcome === undefined
+function resetStepsForResume({ outcome, held: _held, ...run }: Run, steps: StepMap): Run {
+  const wasKilledDuringCleanup = run.cleanup !== undefined && outcome === undefined
   for (const [id, step] of steps) {
     const isFailureStillBeingCleanedUp = wasKilledDuringCleanup && step.failure !== undefined
     if (!isFailureStillBeingCleanedUp) steps.set(id, resetStepForResume(step))
   }
-  return { id: runId, plan, steps, ...(cleanup && { cleanup }), ...(answers && { answers }) }
+  return { ...run, steps }
 }
 
 function resetStepForResume(step: StepRun): StepRun {
@@ -144,11 +162,42 @@ function keepPlaceInHostQueue({ previousInSequence }: StepRun, newState: StepRun
   return previousInSequence === undefined ? newState : { ...newState, previousInSequence }
 }
 
-function withoutAnswers(run: Run, ids: readonly StepId[]): Run {
-  if (run.answers === undefined) return run
-  const answers = new Map(run.answers)
-  for (const id of ids) answers.delete(id)
-  return { ...run, answers }
+/** Steps that begin again ask their questions and read their lists again. */
+function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
+  const without = <T>(map: ReadonlyMap<StepId, T>): ReadonlyMap<StepId, T> => {
+    if (!ids.some(id => map.has(id))) return map
+    const rest = new Map(map)
+    for (const id of ids) rest.delete(id)
+    return rest
+  }
+  const { answers, lists, detours } = run
+  return {
+    ...run,
+    ...(answers && { answers: without(answers) }),
+    ...(lists && { lists: without(lists) }),
+    ...(detours && { detours: without(detours) }),
+  }
+}
+
+/** If a group has begun again, the items that are still in the list keep their attempts, and the others are dropped. */
+function addItems(run: Run, event: EventOfKind<'items-listed'>, steps: StepMap): Run {
+  const { reopened } = getStepAndAssertState(run, event.step, event, ['waiting'])
+  if (run.lists?.has(event.step)) throw new Error(`the items of ${event.step} are listed already`)
+  const ids = new Set(listItemIds(event.steps, event.items))
+  for (const id of reopened ? steps.keys() : [])
+    if (id !== getTemplateId(id) && event.steps.includes(getTemplateId(id)) && !ids.has(id)) steps.delete(id)
+  for (const id of ids) steps.getOrInsert(id, NOT_STARTED)
+  for (const id of event.finished ?? []) steps.set(id, { ...NOT_STARTED, state: 'done', how: 'already' })
+  const lists = new Map(run.lists)
+  for (const id of event.steps) lists.set(id, event.items)
+  return { ...run, steps, lists }
+}
+
+function addDetours(run: Run, { skips, steps }: Rescue): Pick<Run, 'detours'> {
+  const detours = new Map(run.detours)
+  for (const id of skips) detours.set(id, 'skip')
+  for (const id of steps) detours.set(id, 'run')
+  return { detours }
 }
 
 function reopenStepsAfterCleanup(
@@ -279,6 +328,10 @@ function advanceStep(
     }
     case 'step-failed': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
+      if (event.rescue) {
+        const rescued = { failure: event.failure, by: event.rescue.steps }
+        return { ...keepOnlySettledProgress(step), state: 'done', how: 'changed', rescued, endedAt: event.at }
+      }
       const state = doesFailureLeaveStepOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
       // If the run lost the host's lock ('fenced'), the host rejected the operation, so it is not running.
       let before = step

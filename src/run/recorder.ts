@@ -4,10 +4,14 @@ import type { Event, Failure } from './event.ts'
 import { applyEventInPlace, type Run } from './fold.ts'
 import type { UntimedEvent } from './stepContext.ts'
 import type { Runtime } from './runtime.ts'
+import { withListedItems } from '../plan/listedItems.ts'
+import { planRescue } from './rescue.ts'
 
 /** Records the events of a run, keeps the run's state up to date, and aborts the run if recording fails. */
 export class Recorder {
   run: Run
+  /** The plan with the items that the run's loops have listed so far. */
+  plan: Plan
   /** True after a step failure that the plan does not tolerate. No further step may start. */
   isHalted = false
   /** Hosts whose failure the plan tolerates (`Step.mayFail`). */
@@ -20,12 +24,11 @@ export class Recorder {
    * The alternative, `Promise.race` with one long-lived error promise, would leak memory on every wait.
    */
   private readonly pendingWaits = new Set<(error: unknown) => void>()
-  private readonly plan: Plan
   private readonly runtime: Runtime
   private readonly emit: (event: Event) => void
 
   constructor(plan: Plan, run: Run, runtime: Runtime, emit: (event: Event) => void) {
-    this.plan = plan
+    this.plan = withListedItems(plan, run.lists)
     this.run = run
     this.runtime = runtime
     this.emit = emit
@@ -35,9 +38,11 @@ export class Recorder {
     if (this.fatal) throw this.fatal.error
     try {
       const at = new Date(this.runtime.clock.now()).toISOString()
-      const event = this.runtime.redact.event({ at, ...untimed })
+      const event = this.runtime.redact.event({ at, ...this.withRescue(untimed) })
+      const { lists } = this.run
       this.run = applyEventInPlace(this.run, event)
-      if (event.kind === 'step-failed') this.noteFailure(event.step, event.failure)
+      if (this.run.lists !== lists) this.plan = withListedItems(this.plan, this.run.lists)
+      if (event.kind === 'step-failed' && !event.rescue) this.noteFailure(event.step, event.failure)
       this.emit(event)
     } catch (error) {
       this.abort(error)
@@ -64,6 +69,13 @@ export class Recorder {
 
   noteFailuresOfKilledCleanup(): void {
     for (const [id, { failure }] of this.run.steps) if (failure) this.noteFailure(id, failure)
+  }
+
+  private withRescue(event: UntimedEvent): UntimedEvent {
+    if (event.kind !== 'step-failed') return event
+    const step = this.plan.steps.find(({ id }) => id === event.step)
+    const rescue = step && planRescue(this.plan, this.run, step, event.failure)
+    return rescue ? { ...event, rescue } : event
   }
 
   private noteFailure(stepId: StepId, failure: Failure): void {

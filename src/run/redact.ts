@@ -162,7 +162,7 @@ function buildSecretPatterns(secret: string): SecretPatterns {
  * A password such as 'admin' could also occur in a step id, and masking it there would corrupt the journal.
  */
 const UNMASKED_EVENT_KEYS: ReadonlySet<string> = new Set(
-  'at kind run plan step steps repeat attempt op host stream code how outcome why fact elapsedSeconds afterSeconds'.split(
+  'at kind run plan step steps finished rescue repeat attempt op host stream code how outcome why fact elapsedSeconds afterSeconds'.split(
     ' ',
   ),
 )

@@ -1,9 +1,9 @@
 /** Restarts a group that has `retries` on a host where one of its steps has failed. */
 import { isSentOnce } from '../plan/httpRequest.ts'
 import type { Plan, RetryGroup, Step } from '../plan/step.ts'
-import type { Failure } from './event.ts'
+import { type Failure, isKnownToHaveFailed } from './event.ts'
 import type { Recorder } from './recorder.ts'
-import { isKnownToHaveFailed, pauseBeforeRetry, runStep } from './runStep.ts'
+import { pauseBeforeRetry, runStep } from './runStep.ts'
 import type { StepContext } from './stepContext.ts'
 
 /** False for a prompt, and for an irreversible step, an outage or a POST, since those were approved to happen only once. */
@@ -23,12 +23,10 @@ function listStepsToRepeat({ steps }: Plan, last: Step, { group }: RetryGroup): 
 export class GroupRetrier {
   /** Number of retries so far, by group and host. */
   private readonly counts = new Map<string, number>()
-  private readonly plan: Plan
   private readonly recorder: Recorder
   private readonly context: StepContext
 
-  constructor(plan: Plan, recorder: Recorder, context: StepContext) {
-    this.plan = plan
+  constructor(recorder: Recorder, context: StepContext) {
     this.recorder = recorder
     this.context = context
   }
@@ -49,8 +47,8 @@ export class GroupRetrier {
         queue = [...this.reopenGroup(next, group), ...queue.slice(1)]
         continue
       }
-      const isDone = recorder.run.steps.get(next.id)?.state === 'done'
-      if (!isDone || recorder.isHalted || context.stop.aborted) return
+      const { state, rescued } = recorder.run.steps.get(next.id) ?? {}
+      if (state !== 'done' || rescued || recorder.isHalted || context.stop.aborted) return
       queue = queue.slice(1)
     }
   }
@@ -80,7 +78,7 @@ export class GroupRetrier {
     const key = `${group.group}@${host}`
     const count = (this.counts.get(key) ?? 0) + 1
     this.counts.set(key, count)
-    const steps = listStepsToRepeat(this.plan, failed, group)
+    const steps = listStepsToRepeat(this.recorder.plan, failed, group)
     const line = `failed; retry ${count} of ${group.retries} of the group begins at '${steps[0]?.title}'`
     if (this.recorder.run.steps.get(id)?.state === 'running')
       this.recorder.record({ kind: 'output', step: id, host, stream: 'err', line })

@@ -4,7 +4,7 @@ import { factKey } from '../plan/fact.ts'
 import { allowsSkip } from '../plan/questions.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Check, Op, Step } from '../plan/step.ts'
-import type { Failure } from './event.ts'
+import { type Failure, isKnownToHaveFailed } from './event.ts'
 import type { StepRun } from './fold.ts'
 import { findUnregisteredValue } from './lackingValue.ts'
 import { type InDoubtFailure, runStepOperation } from './runOp.ts'
@@ -326,9 +326,6 @@ function isTransientFailure(step: Step, error: unknown, { runtime }: StepContext
 function isRetryableFailure(error: unknown): boolean {
   return error instanceof StepFailed && isKnownToHaveFailed(error.failure)
 }
-
-export const isKnownToHaveFailed = ({ why }: Failure): boolean =>
-  ['exit', 'fatal-line', 'goal-not-met'].includes(why)
 
 function addStillRunningNote(
   failure: InDoubtFailure,

@@ -18,6 +18,8 @@ import {
   listVoterChecks,
 } from './schedule.ts'
 import type { StepContext, ExecuteOptions } from './stepContext.ts'
+import { isTemplate } from '../plan/itemValues.ts'
+import { listItems } from './listItems.ts'
 
 /**
  * Starts each step as soon as its dependencies are done, its host and locks are free, and no quorum would break.
@@ -33,19 +35,15 @@ export class Scheduler {
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
   private readonly sequencer: Sequencer
   private readonly retrier: GroupRetrier
-  private readonly plan: Plan
+  /** The plan from which `waiting` was filled. */
+  private plan: Plan
   private readonly recorder: Recorder
   private readonly options: ExecuteOptions
   private readonly context: StepContext
   private readonly cleanup: Cleanup
 
-  constructor(
-    plan: Plan,
-    recorder: Recorder,
-    context: StepContext,
-    cleanup: Cleanup,
-    options: ExecuteOptions,
-  ) {
+  constructor(recorder: Recorder, context: StepContext, cleanup: Cleanup, options: ExecuteOptions) {
+    const { plan } = recorder
     this.plan = plan
     this.recorder = recorder
     this.options = options
@@ -65,7 +63,7 @@ export class Scheduler {
       },
     }
     this.sequencer = new Sequencer(recorder, this.context, options)
-    this.retrier = new GroupRetrier(plan, recorder, this.context)
+    this.retrier = new GroupRetrier(recorder, this.context)
   }
 
   /** Runs steps until no step is running and no further step can start. Returns the steps that were held back for a quorum. */
@@ -75,10 +73,13 @@ export class Scheduler {
     options.signal.addEventListener('abort', this.sequencer.stopAll)
     try {
       for (;;) {
+        this.addListedItems()
         while (recorder.hasNewFailure && !recorder.isHalted) await this.excludeFailedHosts()
+        if (recorder.plan !== this.plan) continue
         if (recorder.isHalted) this.sequencer.stopAll()
         if (options.atRest && this.isAtRest()) options.atRest(recorder.run, context.cache)
         const held = this.startReadySteps()
+        if (recorder.plan !== this.plan) continue
         if (this.running.size > 0) {
           hasRechecked = false
           await Promise.race(this.listRunning())
@@ -95,6 +96,20 @@ export class Scheduler {
     }
   }
 
+  /** Takes over the steps of the loops that have read their lists since the last call. */
+  private addListedItems(): void {
+    const { plan, failing } = this.recorder
+    if (plan === this.plan) return
+    const known = new Set(this.plan.steps.map(({ id }) => id))
+    const isWaiting = ({ id }: Step): boolean =>
+      this.stateOf(id) !== 'done' && (this.waiting.has(id) || !known.has(id))
+    const steps = sortByCriticalPath(plan.steps).filter(isWaiting)
+    this.plan = plan
+    this.waiting.clear()
+    for (const step of steps) this.waiting.set(step.id, step)
+    if (failing.hosts().length > 0) this.recorder.hasNewFailure = true
+  }
+
   private listRunning(): readonly Promise<void>[] {
     return [...this.running.values()].map(({ ended }) => ended)
   }
@@ -105,6 +120,7 @@ export class Scheduler {
     // The failed host is cleaned up before the next hosts begin.
     if (steps.some(({ cleanup }) => cleanup)) {
       await Promise.all(this.listRunning())
+      this.addListedItems()
       await this.cleanup.start(this.recorder.failing.hosts())
     }
     this.dropStepsOfFailedHosts()
@@ -127,13 +143,22 @@ export class Scheduler {
     const held: HeldStep[] = []
     for (const step of this.waiting.values()) {
       if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
-      if (this.sequencer.isInFlight(step.id)) continue
+      // A template stays in `waiting` while its list is read, and also if that has failed.
+      if (this.sequencer.isInFlight(step.id) || running.has(step.id)) continue
       const before = recorder.run.steps.get(step.id)
       const needs = this.reducedNeeds.get(step.id) ?? step.needs
-      if (!before || !needs.every(need => this.stateOf(need) === 'done')) continue
-      // A `rescue` step that becomes ready is skipped, because all steps before it have succeeded.
-      if (step.barrier || step.cleanup?.part === 'rescue') {
-        recorder.record({ kind: 'step-done', step: step.id, how: 'already' })
+      if (!before || before.state === 'failed' || !needs.every(need => this.stateOf(need) === 'done'))
+        continue
+      const detour = recorder.run.detours?.get(step.id)
+      // A `rescue` step that becomes ready is skipped, unless a failure has made it due.
+      const hasNoWork = step.barrier ?? step.template ?? (step.cleanup?.part === 'rescue' && detour !== 'run')
+      if (!isTemplate(step) && (hasNoWork || detour === 'skip')) {
+        recorder.record({
+          kind: 'step-done',
+          step: step.id,
+          how: 'already',
+          ...(detour && { skipped: true }),
+        })
         this.waiting.delete(step.id)
         continue
       }
@@ -162,6 +187,7 @@ export class Scheduler {
   }
 
   private async runAlone(step: Step, before: StepRun): Promise<void> {
+    if (isTemplate(step)) return listItems(step, this.recorder, this.context)
     this.waiting.delete(step.id)
     this.inDoubt.resolve(step)
     // A step that is still marked as sent was in a sequence whose host has rebooted.

@@ -3,6 +3,7 @@ import { listCommandValues } from '../plan/unknowns.ts'
 import type { Run } from './fold.ts'
 import { hasRenewingTimeout } from './runOp.ts'
 import type { Runtime } from './runtime.ts'
+import { isItemQuery, isTemplate } from '../plan/itemValues.ts'
 
 /**
  * Selects consecutive steps to send to a host as one job. Returns [] if the step `first` must run alone.
@@ -27,6 +28,8 @@ export function selectSequence(
       run.steps.get(step.id)?.sent !== true &&
       run.steps.get(step.id)?.kept !== true &&
       !mustRunAlone(step.id) &&
+      !isTemplate(step) &&
+      !run.detours?.has(step.id) &&
       step.within?.join() === first.within?.join() &&
       step.needs.every(need => ids.has(need) || run.steps.get(need)?.state === 'done') &&
       isEligible(step, runtime)
@@ -78,5 +81,5 @@ function canResolveWithoutHostQuery(value: Value): boolean {
   if (typeof value === 'string') return true
   if ('join' in value) return value.join.every(canResolveWithoutHostQuery)
   if ('json' in value) return canResolveWithoutHostQuery(value.json)
-  return !('fact' in value)
+  return !('fact' in value) || isItemQuery(value.fact)
 }

@@ -9,6 +9,7 @@ import type { Run } from './fold.ts'
 import type { Meter } from './meter.ts'
 import { getQueryResultOrThrow } from './observe.ts'
 import type { Sessions, Runtime } from './runtime.ts'
+import { isItemQuery } from '../plan/itemValues.ts'
 
 const CHANGED_INPUT_HELP =
   'restore the secret or file as it was when the plan was made, then resume the run. To use its current content instead, resume with --replan'
@@ -70,9 +71,17 @@ export function toFailure(error: unknown, step: Step): Failure {
     const help = 'see who has the lock with `runbook lock status FILE`; do not start this run again blindly'
     return { why: 'fenced', host: error.host, detail: error.message, help }
   }
-  if (error instanceof UnsafeValueError) {
+  const isAboutItem = error instanceof UnboundValueError && isItemQuery(error.ref)
+  if (error instanceof UnsafeValueError || isAboutItem) {
     const help = "skip the step for this value with 'when', then run `runbook resume --edited`"
-    return { why: 'interrupted', host: step.host, detail: error.message, help }
+    // An item never changes, so no attempt can have started its command, even if the operator has confirmed it.
+    return {
+      why: 'interrupted',
+      host: step.host,
+      detail: error.message,
+      help,
+      ...(isAboutItem && { refused: true }),
+    }
   }
   if (error instanceof UnboundValueError) {
     const help = 'check on the host by hand why runbook could not read this value, then resume the run'

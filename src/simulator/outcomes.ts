@@ -3,6 +3,7 @@ import { mapValues } from '../plan/collections.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Simulation } from './simulation.ts'
 import type { SimulatedRun } from './simulateRun.ts'
+import { withListedItems } from '../plan/listedItems.ts'
 
 /** The outcome of a simulated run with an injected fault, after resuming. */
 export type CaseOutcome =
@@ -15,10 +16,11 @@ export type CaseOutcome =
   | { readonly kind: 'stuck'; readonly step: StepId; readonly why: string }
 
 export function classifySimulatedRunOutcome(
-  plan: Plan,
+  approved: Plan,
   expectedState: string,
   result: SimulatedRun,
 ): CaseOutcome {
+  const plan = withListedItems(approved, result.run.lists)
   if (result.run.outcome === 'done') {
     const actualState = serializeSimulationWithoutJobsAndTimestamps(result.simulation)
     // A `rescue` step runs only after a failure, so its changes are missing from the fault-free run. If such a step ran, a

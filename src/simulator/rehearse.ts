@@ -85,8 +85,8 @@ async function compareWithPreview(
   // Skip steps whose effect is temporary, such as draining a host. A later step reverses the effect, so their
   // postconditions do not hold at the end.
   const lasting = plan.steps.filter(
-    ({ onlyFor, within, cleanup }) =>
-      !within && cleanup?.part !== 'rescue' && !onlyFor?.every(check => checkHolds(check, after)),
+    ({ onlyFor, within, cleanup, loop }) =>
+      !within && !loop && cleanup?.part !== 'rescue' && !onlyFor?.every(check => checkHolds(check, after)),
   )
   for (const step of lasting)
     for (const check of step.goal) goalChecks.set(`${factKey(check)} ${canonicalJson(check.is)}`, check)

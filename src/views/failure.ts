@@ -20,7 +20,9 @@ export function labelEnding(events: readonly Event[]) {
   if (last.shownAs || last.outcome !== 'failed') return last.shownAs ?? last.outcome
   // The journals of earlier versions lack `shownAs`.
   const attempt = events.slice(events.findLastIndex(({ kind }) => kind === 'run-started') + 1)
-  const failures = attempt.filter(event => event.kind === 'step-failed').map(({ failure }) => failure)
+  const failures = attempt.flatMap(event =>
+    event.kind === 'step-failed' && !event.rescue ? event.failure : [],
+  )
   return failures.length > 0 && failures.every(failure => 'unanswered' in failure) ? 'waiting' : 'failed'
 }
 

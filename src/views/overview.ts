@@ -22,6 +22,7 @@ import type { PlanReport } from './planReport.ts'
 import { nameQuorum } from './quorumText.ts'
 import { findStepForecast, getStepPosition } from './stepLookup.ts'
 import { compareSeverity } from './lists.ts'
+import { escapeToOneLine } from '../plan/visible.ts'
 
 export interface RiskRow {
   readonly step: Step
@@ -98,8 +99,12 @@ export function formatStepDependencies(
 
 /** Explains when a conditional step runs, such as 'only if still needed after step 5'. Returns '' for other steps. */
 export function describeRunCondition(report: PlanReport, step: Step, siblings: readonly Step[] = []): string {
-  if (step.cleanup?.part === 'rescue')
-    return `rescue: only after a failure or Ctrl-C${step.given ? `, if ${step.given.condition}` : ''}`
+  const { loop, given, cleanup } = step
+  const onlyIf = given ? `, if ${given.condition}` : ''
+  const times = loop && escapeToOneLine(`for each item of ${loop.over}, at most ${loop.maxItems}`)
+  if (cleanup?.part === 'rescue')
+    return `rescue: only after a failure or Ctrl-C${times ? `, ${times}` : ''}${onlyIf}${cleanup.continues ? '; the run then goes on' : ''}`
+  if (times) return times + onlyIf
   const forecast = mergeStepForecasts(report, [step, ...siblings])
   const { will, after, changedBy: invalidatingSteps, because: triggeringSteps, knownAfter } = forecast
   const decidingStepsText = knownAfter === undefined ? '' : formatStepList(report, knownAfter)

@@ -24,6 +24,7 @@ import {
 } from './failure.ts'
 import { formatDuration, pluralize } from './layout.ts'
 import { isObject } from '../plan/check.ts'
+import { isRescued } from '../run/rescue.ts'
 
 export interface RunRecord {
   /** The command that began the run, such as 'apply'. */
@@ -57,7 +58,8 @@ export function buildRunDocument(record: RunRecord): ReportDocument {
     passed: outcome === 'done' || (outcome === 'failed' ? false : null),
     introduction: [beginning ?? 'The run has not begun.', ...remarks],
     sections: [
-      section(FAILURE_HEADINGS[outcome] ?? 'Failures', ...describeFailures(record)),
+      section(FAILURE_HEADINGS[outcome] ?? 'Failures', ...describeFailures(listFailures(record))),
+      section('Failures that led to a rescue', ...describeFailures(listRescuedFailures(record))),
       section('Inputs', ...tableUnlessEmpty(['name', 'value'], inputs)),
       section('Attempts', ...tableUnlessEmpty(['started (UTC)', 'by', 'took', 'result'], attemptRows)),
       section(
@@ -113,8 +115,15 @@ function listFailures({ plan, run }: RunRecord) {
   })
 }
 
-function describeFailures(record: RunRecord): readonly Block[] {
-  return listFailures(record).flatMap(({ step, failure }): readonly Block[] => {
+function listRescuedFailures({ plan, run }: RunRecord) {
+  return plan.steps.flatMap(step => {
+    const failure = run.steps.get(step.id)?.rescued?.failure
+    return failure ? { step, failure } : []
+  })
+}
+
+function describeFailures(failures: ReturnType<typeof listFailures>): readonly Block[] {
+  return failures.flatMap(({ step, failure }): readonly Block[] => {
     if ('unanswered' in failure) return [`${step.title}: ${failure.unanswered}`]
     if (isStopFailure(failure)) return [`${step.title}: ${describeFailure(failure)}`]
     const output = getFailureOutputTail(failure).map(line => `| ${sanitizeOutput(line)}`)
@@ -169,7 +178,9 @@ const NOTHING_TO_DO = 'already done'
 function describeSteps({ plan, run }: RunRecord): readonly Block[] {
   const results = plan.steps.flatMap(step => {
     const state = run.steps.get(step.id)
-    return state ? { ...state, step, result: nameStepResult(step, state) } : []
+    if (!state || step.template) return []
+    const afterFailure = isRescued(state, run) ? 'failed, and rescued' : 'failed'
+    return { ...state, step, result: state.rescued ? afterFailure : nameStepResult(step, state) }
   })
   const counts = [...Map.groupBy(results, ({ result }) => result)].map(
     ([result, { length }]) => `${length} ${result}`,

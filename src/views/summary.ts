@@ -8,7 +8,7 @@ import { escapeToOneLine } from '../plan/visible.ts'
 import { withoutRegister } from '../plan/wrapped.ts'
 import type { Failure, StepResult, Waiver } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
-import { isWaitingForAnswer, type Run } from '../run/fold.ts'
+import { isWaitingForAnswer, type Run, type StepRun } from '../run/fold.ts'
 import { describeWhereRunSpentMostTime } from './criticalPath.ts'
 import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
@@ -20,6 +20,7 @@ import { isMajorityUnknown, formatQuorumRow } from './quorumText.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { WorkflowCommand } from './workflowCommand.ts'
 import { findQuestion, listAnswerFlags } from '../plan/questions.ts'
+import { isRescued } from '../run/rescue.ts'
 
 export interface RunReport {
   readonly plan: Plan
@@ -59,13 +60,16 @@ function countStepsByOutcome({ plan, run }: RunReport) {
     already: 0,
     assumed: 0,
     failed: 0,
+    rescued: 0,
     'in-doubt': 0,
     left: 0,
   }
   for (const planned of plan.steps) {
     const step = run.steps.get(planned.id)
     if (!step || (planned.cleanup?.part === 'rescue' && !step.touched && !step.failure)) continue
-    if (step.state === 'done')
+    if (planned.template) continue
+    if (step.rescued) tally[isRescued(step, run) ? 'rescued' : 'failed'] += 1
+    else if (step.state === 'done')
       tally[step.lacks || step.skipped ? 'skipped' : classifyDoneStep(planned, step.how)] += 1
     else if (step.state === 'failed' || step.state === 'in-doubt') tally[step.state] += 1
     else tally.left += 1
@@ -98,6 +102,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
   const outcome = [...renderHeadline(report, style), ...renderCommandCounts(report)]
   const remarks = [
     ...renderResults(report),
+    ...renderRescuedFailures(report, style),
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
         `held back: ${step} would take ${quorum} (${up} of ${members} up) below its quorum`,
@@ -193,6 +198,25 @@ export function buildFailureAnnotations(report: RunReport): readonly WorkflowCom
   })
 }
 
+const MAX_SHOWN_RESCUES = 10
+
+function renderRescuedFailures({ plan, run }: RunReport, style: Style): readonly string[] {
+  const lines = plan.steps.flatMap(step => {
+    const progress = run.steps.get(step.id)
+    if (!progress?.rescued) return []
+    const { failure } = progress.rescued
+    const reason = [explainFailure(step, failure, run)[0], ...getFailureOutputTail(failure).slice(-1)].join(
+      ': ',
+    )
+    return escapeToOneLine(
+      `${isRescued(progress, run) ? 'rescued' : 'not rescued'}: ${step.title} failed: ${reason}`,
+    )
+  })
+  const more = lines.splice(MAX_SHOWN_RESCUES).length
+  if (more > 0) lines.push(`\`runbook report\` lists ${more} more`)
+  return lines.flatMap(line => wrapText(line, style.columns, '  ')).map(style.yellow)
+}
+
 function renderResults({ plan, results }: RunReport): readonly string[] {
   return plan.steps.flatMap(({ id, title }) => {
     const lines = results?.get(id) ?? []
@@ -224,6 +248,8 @@ function renderExcludedHosts(plan: Plan, style: Style): readonly string[] {
   return wrapText(`left out: ${hosts.join(', ')}; ${skippedNote}`, style.columns, '  ').map(style.yellow)
 }
 
+const hasChanged = (step: StepRun | undefined): boolean => step?.how === 'changed' && !step.rescued
+
 function renderHeadline(report: RunReport, style: Style): readonly string[] {
   const {
     changed,
@@ -232,11 +258,12 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
     already,
     assumed,
     failed,
+    rescued,
     left,
     'in-doubt': doubt,
   } = countStepsByOutcome(report)
   const opaque = report.plan.steps.filter(
-    step => step.opaque && !isAssertOrShow(step) && report.run.steps.get(step.id)?.how === 'changed',
+    step => step.opaque && !isAssertOrShow(step) && hasChanged(report.run.steps.get(step.id)),
   ).length
   const unneeded = new Set(listUnneededCommands(report).map(({ step }) => step)).size
   const isWaiting = report.run.outcome === 'failed' && isWaitingForAnswer(report.run)
@@ -249,6 +276,7 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
     ...(already > unneeded && report.run.outcome !== 'done' ? [`${already - unneeded} already done`] : []),
     ...(assumed > 0 ? [`${assumed} assumed done`] : []),
     ...(failed > 0 ? [`${failed} ${isWaiting ? 'unanswered' : failedLabel}`] : []),
+    ...(rescued > 0 ? [`${rescued} rescued`] : []),
     ...(doubt > 0 ? [`${doubt} with outcome unknown`] : []),
     ...(left > 0 ? [`${left} not started`] : []),
   ]

@@ -2,6 +2,7 @@ import { saveResult } from '../../plan/wrapped.ts'
 import type { CustomStep, Playbook } from '../../playbook/generated/schema.gen.ts'
 import { omitUndefined, listAllSteps } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
+import { listInterpretedWords } from '../../steps/language/interpretedWords.ts'
 
 type Facts = NonNullable<Playbook['facts']>
 
@@ -164,7 +165,23 @@ function needsFactAtPlanTime(step: CustomStep, mentionsFact: (json: string) => b
   return mentionsFact(withoutRunTimeUses) || mentionsFact(JSON.stringify([unless, otherSettings]))
 }
 
-const BARE_FACT_REFERENCE = /\$\{\{ facts\.\w+ \}\}/g
+const BARE_FACT_REFERENCE = /\$\{\{ (?:facts\.\w+|item) \}\}/g
+
+export const isLinesOfFact = (list: unknown): list is string =>
+  typeof list === 'string' && /^\$\{\{ lines\(facts\.\w+\) \}\}$/.test(list)
+
+/** Fits a step into a loop whose items are known only during the run, where an item is always one argument. */
+export function withRuntimeItem<Step extends CustomStep>(converted: Step): Step {
+  const step = JSON.parse(JSON.stringify(converted).replaceAll('words(toText(item))', 'item')) as Step
+  const mentionsItem = (text: string): boolean => /\$\{\{[^}]*\bitem\b/.test(text)
+  const { argv = [] } = typeof step.command === 'object' ? step.command : {}
+  const isInScript = listInterpretedWords([argv].flat()).some(word => mentionsItem(JSON.stringify(word)))
+  if (isInScript || needsFactAtPlanTime(step, mentionsItem))
+    throw new UnsupportedError(
+      "the items are known only during the run: they can stand in a condition, and unchanged in a command's argv, env or stdin",
+    )
+  return step
+}
 
 function canHoldRunTimeValue(stepKey: string, value: unknown): boolean {
   return (stepKey === 'argv' && Array.isArray(value)) || ['content', 'env', 'stdin'].includes(stepKey)

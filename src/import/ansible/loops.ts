@@ -23,12 +23,14 @@ import { listLoopItems, type Scope } from './scope.ts'
 import { omitUndefined } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asMap, type VariableValue } from './variables.ts'
+import { isLinesOfFact } from './facts.ts'
 
 export interface Loop {
   readonly forEach: Json
   readonly scope: Scope
   /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
+  readonly isReadDuringRun?: true
   /** Rewrites an expression from outside the loop, in which `item` is that of an enclosing loop, for use within it. */
   readonly renameItemToOuterItem: (cel: string) => string
 }
@@ -49,9 +51,19 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
   if (pause !== undefined) scope.warn('there is no pause between the items')
   const given = convertLoopList(key, task[key] ?? null, scope)
-  scope.fields.store.facts.rejectEarlyUse(JSON.stringify(given))
   const isNested = scope.fields.loopVars.size > 0
   const isIndexed = isNested || indexVariable !== undefined
+  const { facts } = scope.fields.store
+  const isCommand = Object.keys(task).some(name => /(?:^|\.)(?:command|shell)$/.test(name))
+  if (isCommand && !isIndexed && isLinesOfFact(given) && facts.usesSavedResult(given)) {
+    scope.warn(
+      "each line is one argument, even with blanks, and more than 100 lines fail the run: 'maxItems' allows more",
+    )
+    const loopVars = new Map([[stringifyValue(variable), { cel: 'item', kind: 'text' } as const]])
+    const itemScope = scope.bindToEachItem('item', fromPlaybookValue(given).cel).with({ loopVars })
+    return { forEach: given, scope: itemScope, renameItemToOuterItem: outer => outer, isReadDuringRun: true }
+  }
+  facts.rejectEarlyUse(JSON.stringify(given))
   const list = isIndexed ? buildIndexedLoopItems(given, key === 'with_dict', isNested) : given
   const { cel } = fromPlaybookValue(list)
   const samples = scope.onAllHosts().evaluatePerHost(cel)

@@ -2850,7 +2850,7 @@ export interface CustomStep {
    */
   when?: string
   /**
-   * Makes the step once for each entry of a list or map, for example `${{ vars.users }}`, worked out for each host. The step reads the entry as `item`, and that of a map as `item.key` and `item.value`.
+   * Makes the step once for each entry of a list or map, for example `${{ vars.users }}`, worked out for each host. It may come from an earlier step, as in `${{ lines(facts.found) }}`. The step reads the entry as `item`, and that of a map as `item.key` and `item.value`.
    */
   forEach?: NonNullable<Json>
   /**
@@ -2985,7 +2985,17 @@ export interface CustomStep {
     [k: string]: NonNullable<Json>
   }
   /**
-   * On a step with `steps`: steps for each host that began the group and did not finish it, after a failure or Ctrl-C. Unlike in Ansible, the run still fails. They cannot have `rescue` or `always` themselves.
+   * With `forEach`: the most items that the list may have on a host. With more, no item runs. Default: 100 for a list that is read during the run, and no limit for others.
+   */
+  maxItems?: number
+  /**
+   * On a step with `rescue`: whether the run goes on, and can succeed, once the `rescue` steps have succeeded. A step whose outcome is unknown is never rescued.
+   *
+   * @default false
+   */
+  continueAfterRescue?: boolean
+  /**
+   * On a step with `steps`: steps for each host that began the group and did not finish it, after a failure or Ctrl-C. The run still fails, unless `continueAfterRescue` is set. They cannot have `rescue` or `always` themselves.
    *
    * @minItems 1
    */

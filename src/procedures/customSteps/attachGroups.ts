@@ -1,6 +1,8 @@
 import type { StepSpec } from '../../playbook/steps.ts'
 import { findGroupOwningRescueOrAlways } from '../../steps/entries.ts'
 import type { ExpandedEntry } from './expansion.ts'
+import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
+import { isInRuntimeLoop } from '../../steps/language/registered.ts'
 
 /**
  * Marks each step with the groups with `rescue`, `always` or `retries` that contain it.
@@ -15,7 +17,8 @@ export function attachGroups(expanded: readonly ExpandedEntry[]): readonly Expan
       const lineage = groups.slice(0, groups.indexOf(group) + 1)
       const loopCount = lineage.filter(({ forEach }) => forEach !== undefined).length
       const key = JSON.stringify([path.slice(0, 2 * lineage.length), items.slice(0, loopCount)])
-      return names.getOrInsertComputed(key, () => `${slug}/${lineage.length}`)
+      const prefix = isInRuntimeLoop(items.slice(0, loopCount)) ? ITEM_NAME_PREFIX : ''
+      return names.getOrInsertComputed(key, () => `${prefix}${slug}/${lineage.length}`)
     }
     const cleaned = findGroupOwningRescueOrAlways(entry)
     const within = groups
@@ -37,7 +40,13 @@ export function attachGroups(expanded: readonly ExpandedEntry[]): readonly Expan
     const fields = {
       ...(within.length > 0 && { within }),
       ...(retryGroups.length > 0 && { retryGroups }),
-      ...(cleaned && { cleanup: { group: nameGroup(cleaned.group), part: cleaned.part } }),
+      ...(cleaned && {
+        cleanup: {
+          group: nameGroup(cleaned.group),
+          part: cleaned.part,
+          ...(cleaned.group.continueAfterRescue && { continues: true as const }),
+        },
+      }),
     }
     return { ...entry, steps: entry.steps.map(step => ({ ...step, ...fields })) }
   })

@@ -178,6 +178,11 @@ export function validateDrain({ spec, path, groups }: StepEntry, topology: Topol
       "'drain' has either 'haproxy', or 'out' and 'back'",
       'haproxy: the backend that has the hosts; out and back: commands that run on the balancer',
     )
+  if ([...groups, spec].some(({ continueAfterRescue }) => continueAfterRescue))
+    return reject(
+      "'drain' and 'continueAfterRescue' do not go together: a host could get clients before its rescue",
+      "put the group with 'rescue' inside the one with 'drain'",
+    )
   if ([...groups, spec].every(({ forEach }) => forEach === undefined)) return []
   return reject(
     "'drain' and 'forEach' do not go together: each host would leave the balancer for each item",
@@ -226,7 +231,7 @@ function buildDrainStep(target: DrainTarget): Step {
     ],
     leaves: [markerPresentCheck(host, undrainMarker)],
     // Drain the host only if a step in the group has something to change. If a step cannot be checked in advance, always drain.
-    ...(changingSteps.every(({ goal }) => goal.length > 0) && {
+    ...(changingSteps.every(({ goal, loop }) => goal.length > 0 && !loop) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
     }),
     undo: { goal: [], run: [], withinSeconds: 0 },

@@ -47,7 +47,7 @@ import {
 } from '../../steps/language/playbookFacts.ts'
 import { type ValueReader, createValueReader, readMessage } from '../../steps/language/reader.ts'
 import { registerForItem } from '../../steps/language/registered.ts'
-import { addRuntimeConditions } from '../../steps/language/runtimeCondition.ts'
+import { addRuntimeDecisions } from '../../steps/language/runtimeCondition.ts'
 import { readMachineFacts, type Scope } from '../../steps/language/scope.ts'
 import { findMentionedSecrets } from '../../steps/language/secretReferences.ts'
 import { buildSlugs } from '../../steps/language/slug.ts'
@@ -361,7 +361,7 @@ function buildHostStep(
   const baseStep = withConfirmation(assembled, spec, text =>
     tryIfDecided(() => readMessage(read, text, ['confirm'])),
   )
-  const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
+  const step = addRuntimeDecisions(baseStep, runtimeConditions, scope)
   if (undecidedConditions.length === 0) return [{ step, draft, action }]
   const given = { condition: undecidedConditions.join(' && '), ask: missingQuery ?? machineQuery(host) }
   const requires = [buildAlwaysFailingCheck(host, slug), ...step.requires]

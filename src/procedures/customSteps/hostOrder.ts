@@ -10,11 +10,17 @@ import { orderCopiesWithSourceHosts } from './copyOrder.ts'
 import type { ExpandedEntry } from './expansion.ts'
 import { idsOf, type Placement, StepGraph, type Stretch } from './place.ts'
 
-function mustWaitForAllHosts(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
+const findLoop = ({ steps }: ExpandedEntry): string | undefined => steps[0]?.loop?.id
+
+function mustWaitForAllHosts(entry: ExpandedEntry, previous: ExpandedEntry, stretch: Stretch): boolean {
+  // The body of a loop over a runtime value counts as one step, since each host has its own items.
+  const loop = findLoop(entry)
+  if (loop !== undefined && loop === findLoop(previous)) return false
+  const body = loop === undefined ? [entry] : stretch.filter(one => findLoop(one) === loop)
   const { lockstep } = entry.groups.findLast(group => group.lockstep !== undefined) ?? {}
   if (lockstep !== undefined) return lockstep !== 'never'
   const mayHaveOtherHosts = (findRuntimeCondition(entry) ?? findRuntimeCondition(previous)) !== undefined
-  const isIrreversible = entry.steps.some(({ risk }) => risk === 'irreversible')
+  const isIrreversible = body.some(({ steps }) => steps.some(({ risk }) => risk === 'irreversible'))
   const followsCheck = previous.steps.some(({ kind }) => kind === 'step.waitFor' || kind === 'step.assert')
   return mayHaveOtherHosts || isIrreversible || followsCheck
 }
@@ -43,7 +49,7 @@ export function addWaitsAcrossHosts(
     const entries = stretch.filter(entry => !keepsOwnPace(entry))
     for (const [i, entry] of entries.entries()) {
       const previous = entries[i - 1]
-      if (!previous || !mustWaitForAllHosts(entry, previous)) continue
+      if (!previous || !mustWaitForAllHosts(entry, previous, stretch)) continue
       const earlier = stretch.slice(0, stretch.indexOf(entry))
       const starts = idsOf(listLastOfEachHost(entry.steps.toReversed()))
       const ends = idsOf(listLastOfEachHost(earlier.at(-1)?.steps ?? []))

@@ -51,10 +51,14 @@ export function linkRuntimeFacts(
   const runtimeFactsByKey = mapFactsToStepsThatMustRunFirst(topology, expanded, findStepsNamed)
   const byId = new Map(allSteps.map(step => [step.id, step]))
   const factsByStep = new Map<StepId, readonly RuntimeFact[]>()
+  const listFactsIn = (...parts: readonly unknown[]): readonly RuntimeFact[] =>
+    [...new Set(collectFactKeys(parts))].flatMap(key => runtimeFactsByKey.get(key) ?? [])
+  /** The facts that are used as more than a loop's list, which may be larger. */
+  const limited = new Set<RuntimeFact>()
   for (const step of allSteps) {
-    const runtimeFacts = [
-      ...new Set(collectFactKeys([step.goal, step.run, step.onlyFor, step.undo])),
-    ].flatMap(key => runtimeFactsByKey.get(key) ?? [])
+    const values = listFactsIn(step.goal, step.run, step.onlyFor, step.undo)
+    for (const fact of values) limited.add(fact)
+    const runtimeFacts = [...values, ...listFactsIn(step.loop)]
     if (runtimeFacts.length > 0) factsByStep.set(step.id, runtimeFacts)
   }
   const listAncestors = (id: StepId): ReadonlySet<StepId> =>
@@ -80,7 +84,7 @@ export function linkRuntimeFacts(
     })
   })
   const usedFacts = [...new Set([...factsByStep.values()].flat())]
-  const registering = new Set(usedFacts.flatMap(fact => (fact.isRegistered ? fact.steps : [])))
+  const registering = new Set([...limited].flatMap(fact => (fact.isRegistered ? fact.steps : [])))
   const steps = allSteps.map(drafted => {
     const step = registering.has(drafted.id) ? limitRegisteredOutput(drafted) : drafted
     const knownAfter = [...new Set((factsByStep.get(step.id) ?? []).flatMap(fact => fact.steps))]

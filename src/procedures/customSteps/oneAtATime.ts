@@ -36,6 +36,7 @@ import {
   warnOfUnawaitedServices,
 } from './swarmServices.ts'
 import { delayTriggersUntilPeerIsBack, type ListAncestors, sortOutages } from './turns.ts'
+import { widenDisruptions } from './runtimeLoops.ts'
 
 const PEERS_SECONDS = 300
 const RETURN_SECONDS = 900
@@ -75,7 +76,7 @@ export function takeMembersDownOneAtATime(
         const earlierSteps = sorted.filter(({ id }) => ancestors.has(id))
         return forecastClusterAfterBuiltInSteps(earlierSteps, topology, facts, products)
       })
-    const disruptions = entry.disruptions?.get(step.id) ?? []
+    const disruptions = widenDisruptions(step, entry.disruptions?.get(step.id) ?? [])
     return [{ step, disruptions, expectedCluster, mayRun: () => mayRun(step) }]
   })
   const outages = findOutages(disrupting)

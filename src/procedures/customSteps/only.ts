@@ -5,6 +5,7 @@ import { findStepOrGroupCalled, listStepEntries, type StepEntry } from '../../st
 import { selectSteps } from '../../steps/selection.ts'
 import type { ExpandedEntry } from './expansion.ts'
 import { fillStartTime } from '../../plan/startTime.ts'
+import { getTemplateId } from '../../plan/itemValues.ts'
 
 const selectionCache = new WeakMap<Topology, ReadonlySet<StepSpec>>()
 
@@ -54,6 +55,9 @@ function getPathOfEnclosingStepOrGroup(path: StepEntry['path']): StepEntry['path
   return path.slice(0, positionOfLastStepIndex + 1)
 }
 
+const withLoopRepeated = (step: Step): Step =>
+  step.loop ? { ...step, loop: { ...step.loop, repeats: true } } : step
+
 /**
  * Leaves out the steps that earlier runs have finished, for `resume --edited`.
  * Keeps those from the step on at which the plan restarts.
@@ -66,7 +70,8 @@ export function withoutFinishedSteps(
   const finished = new Set(continues.finished)
   const { repeatsFrom = '' } = continues
   // If a step file is used twice, the name occurs twice. Take the last occurrence that the run has finished.
-  const begun = entries.filter(({ steps }) => steps.some(({ id }) => finished.has(id)))
+  const begunIds = finished.union(new Set(continues.finished.map(getTemplateId)))
+  const begun = entries.filter(({ steps }) => steps.some(({ id }) => begunIds.has(id)))
   const restart = begun.flatMap(entry => findStepOrGroupCalled(repeatsFrom, entry) ?? []).at(-1)
   // A step in a loop is named together with its item, as the plan shows it.
   const hasTitle = ({ title, host }: Step): boolean =>
@@ -77,10 +82,10 @@ export function withoutFinishedSteps(
   return entries.flatMap((entry, i) => {
     const isRepeated = restartIndex >= 0 && i >= restartIndex
     // Fill in the first run's start time, so that the plan looks at the paths that the finished steps have really created.
-    const steps = fillStartTime(
-      entry.steps.filter(({ id }) => isRepeated || !finished.has(id)),
-      continues.first,
-    )
+    const open = isRepeated
+      ? entry.steps.map(withLoopRepeated)
+      : entry.steps.filter(({ id }) => !finished.has(id))
+    const steps = fillStartTime(open, continues.first)
     return steps.length === 0 && entry.steps.length > 0 ? [] : { ...entry, steps }
   })
 }

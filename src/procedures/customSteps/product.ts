@@ -37,6 +37,7 @@ import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { listOutageQueries } from './swarmServices.ts'
 import { rankForRollingRestartLowestFirst } from './turns.ts'
 import { listHandlersExcludedByOnlyFlag } from './unselectedHandlers.ts'
+import { refuseOutagesInLoops } from './runtimeLoops.ts'
 
 /** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
@@ -115,7 +116,12 @@ function insertUserStepsAmongBuiltInSteps(
   return {
     steps: ordered.steps.map(step => markStartOfNewUnitAsMaybeNeeded(step, topology, facts)),
     findings: [...findings, ...linked.findings],
-    ofPlan: [...guarded.findings, ...ordered.findings, ...(linked.skipped ?? [])],
+    ofPlan: [
+      ...guarded.findings,
+      ...refuseOutagesInLoops(guarded.steps, expanded),
+      ...ordered.findings,
+      ...(linked.skipped ?? []),
+    ],
   }
 }
 

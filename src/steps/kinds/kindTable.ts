@@ -40,6 +40,7 @@ import { userKind } from './user.ts'
 import { waitForKind } from './waitFor.ts'
 import { withUnitReload } from './unitFiles.ts'
 import { listStartTimeFormats } from '../../plan/startTime.ts'
+import { itemsFact } from '../language/runtimeLoop.ts'
 
 export const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<ActionSpec, { kind: Kind }>> } = {
   command: commandKind,
@@ -107,7 +108,7 @@ export const playbookStepFacts: readonly Fact[] = [
     leftoverHandlersFact,
     balancerFact,
   ],
-  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, computedFact, undoableFact],
+  ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, computedFact, itemsFact, undoableFact],
   ...planRemarkFacts,
   ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
 ]

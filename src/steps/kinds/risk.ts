@@ -8,6 +8,7 @@ import type { StepEntry } from '../entries.ts'
 import { deletesData } from './kindTable.ts'
 import { isXargsRm, listShellCommands, withoutWrappers } from './shellCommands.ts'
 import type { StepDraft } from './stepKind.ts'
+import { usesItem } from '../../plan/itemValues.ts'
 
 /**
  * Returns the risk level of a user-defined step.
@@ -23,7 +24,9 @@ export function determineStepRisk(
     action.kind === 'command'
       ? declaredRisk === undefined &&
         action.undo === undefined &&
-        listCommandTexts(action, draft).some(line => isDestructiveCommand(line) || deletesUnseenFiles(line))
+        listCommandTexts(action, draft).some(
+          line => isDestructiveCommand(line) || deletesUnseenFiles(line) || deletesItem(line, draft),
+        )
       : declaredRisk !== 'irreversible' && deletesData(action) && draft.run.length > 0
   return isDestructive
     ? { risk: 'irreversible', inferredRisk: true }
@@ -51,6 +54,15 @@ export function explainRiskOfUnseenDeletion({ spec, path }: StepEntry): readonly
 function deletesUnseenFiles(line: string): boolean {
   const commands = listShellCommands(line)
   return commands.some((command, i) => isXargsRm(command) && !commands[i - 1]?.startsWith('find /'))
+}
+
+/** True if a loop over a runtime value deletes a path that its item may begin. */
+function deletesItem(line: string, { run }: StepDraft): boolean {
+  const mayBeItem = (path: string): boolean => /^["']?\$/.test(path)
+  return (
+    listDeletedPaths(listShellCommands(line.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE'))).some(mayBeItem) &&
+    usesItem(run)
+  )
 }
 
 /** Temporary and cache folders. Deleting files there does not count as data loss. */

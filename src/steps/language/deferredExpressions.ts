@@ -17,17 +17,19 @@ export interface ExpressionInputs {
 
 /** Returns the inputs that are known only at run time, by their name in the expression, such as 'facts.token'. */
 export function findExpressionInputsKnownOnlyAtRunTime(
-  { varNames, factNames }: ExpressionInputs,
-  { vars, facts }: Scope,
+  { varNames, factNames, names }: ExpressionInputs,
+  { vars, facts, item }: Scope,
 ): ReadonlyMap<string, DeferredValue> {
   const runtimeInputs = new Map<string, DeferredValue>()
-  const collect = (section: string, values: DataMap, names: readonly string[]): void => {
-    for (const name of names) {
+  const collect = (section: string, values: DataMap, wanted: readonly string[]): void => {
+    for (const name of wanted) {
       const value = values[name]
       if (value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value))
         runtimeInputs.set(`${section}.${name}`, value)
     }
   }
+  if (names.has('item') && item instanceof DeferredValue && item.reference === 'item')
+    runtimeInputs.set('item', item)
   if (varNames.length > 0) collect('vars', vars, varNames)
   if (facts !== undefined)
     collect('facts', facts, factNames.includes(ANY_NAME) ? Object.keys(facts) : factNames)
@@ -70,7 +72,9 @@ export function resolveRuntimeReference(
     'RB0921',
     [],
     `'${source.trim()}' needs '${[...runtimeInputs.keys()].join("' and '")}', which is known only during the run, so the plan cannot compute with it`,
-    `write \${{ ${[...runtimeInputs.keys()][0] ?? ''} }} by itself, as in a command's 'stdin', and let a command do the computing or the loop`,
+    runtimeInputs.has('item')
+      ? "write ${{ item }} or ${{ item.KEY }} by itself, and compute in 'forEach', as in lines(facts.NAME).map(x, x.trim())"
+      : `write \${{ ${[...runtimeInputs.keys()][0] ?? ''} }} by itself, as in a command's 'stdin', and let a command do the computing or the loop`,
   )
 }
 

@@ -18,6 +18,7 @@ import {
   locateFact,
   getKeptAnswer,
 } from './playbookFacts.ts'
+import { isItemQuery } from '../../plan/itemValues.ts'
 
 export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescriber['factCommands']> {
   const queries = [...listFactQueriesRunWhilePlanning(facts), ...listFactQueriesDeferredToApply(plan)]
@@ -40,7 +41,8 @@ function listFactQueriesDeferredToApply({ steps }: Plan): readonly FactRef[] {
   const queries: FactRef[] = []
   visitNestedObjects(steps.filter(comesFromPlaybook), object => {
     const isQuery = 'fact' in object && 'host' in object
-    if (isQuery && factsReadOnlyDuringApply.includes(object.fact)) queries.push(object as FactRef)
+    if (isQuery && factsReadOnlyDuringApply.includes(object.fact) && !isItemQuery(object as FactRef))
+      queries.push(object as FactRef)
   })
   return queries
 }

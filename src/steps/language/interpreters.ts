@@ -42,7 +42,8 @@ export async function loadInterpretersForPlaybook(topology: Topology): Promise<v
 }
 
 export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<void> {
-  const needsExpressions = ({ kind, goal, onlyFor = [], run }: Step): boolean =>
+  const needsExpressions = ({ kind, goal, onlyFor = [], run, loop }: Step): boolean =>
+    loop !== undefined ||
     [...goal, ...onlyFor].some(({ fact }) => fact === CONDITION_FACT) ||
     (PASSIVE_STEP_KINDS.includes(kind) && JSON.stringify(run).includes(COMPUTED_FACT))
   if (steps.some(needsExpressions)) await loadStepTools()

@@ -4,7 +4,7 @@ import type { HostName, Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import { FILE_NAME_SEPARATOR, type StepEntry, groupsInSameFile, locateStep } from '../entries.ts'
 import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
-import { type Data, isKnownOnlyAtRunTime, isList, isMap, isDeferred, describeType } from './data.ts'
+import { type Data, isList, isMap, describeType } from './data.ts'
 import { type ExpressionLanguage, getUntypedLanguage } from './expression.ts'
 import { type ValueReader, createValueReader } from './reader.ts'
 import type { Scope } from './scope.ts'
@@ -18,9 +18,11 @@ import {
   SkippedError,
   getRegisteredFactName,
   listRegisteredNames,
+  RUNTIME_ITEM,
   type Results,
   withResults,
 } from './registered.ts'
+import { enterRuntimeLoop, findRuntimeList } from './runtimeLoop.ts'
 
 const STEP_LIMIT = `${MAX_STEPS} steps`
 const PATH_KEYS_PER_LEVEL = 2
@@ -68,11 +70,15 @@ export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext
   const hosts = [...new Set(specs.flatMap(spec => spec.hosts))]
   const scopes = new Map(hosts.map(host => [host, loopContext.scopeOf(host)]))
   const frame = { labels: [], items: [], prefix: '', titlePrefix: '', scopes }
-  return expandSpecs(specs, [], [], frame, { ...loopContext, counts: { steps: 0, items: 0 } }).instances
+  return expandSpecs(specs, [], [], frame, { ...loopContext, counts: { steps: 0, items: 0 }, loopIds: [] })
+    .instances
 }
 
 /** Loop items are counted beside the steps, because nested loops take time even if no step comes of them. */
-type CountingContext = LoopContext & { readonly counts: { steps: number; items: number } }
+type CountingContext = LoopContext & {
+  readonly counts: { steps: number; items: number }
+  readonly loopIds: string[]
+}
 
 /** The error points to the outermost loop around the step. */
 export function blameLoops({ spec, path, groups }: StepEntry, limit: string): StepError {
@@ -179,6 +185,15 @@ function collectResultsOfLoop(
   iterations: readonly (Expanded & { readonly itemFrame: LoopFrame })[],
 ): Results {
   const collect = (name: string, reader: HostName): Data | Error => {
+    if (iterations.some(({ itemFrame }) => itemFrame.items.at(-1) === RUNTIME_ITEM)) {
+      const message = `'facts.${name}' is registered in a loop over a runtime value, and is known only inside it`
+      return new StepError(
+        'RB0921',
+        [],
+        message,
+        'make the loop a group, and use the value in its later steps',
+      )
+    }
     const own = iterations.flatMap(({ itemFrame: { scopes, labels }, results }) => {
       const scope = scopes.get(chooseSourceHost(spec, reader))
       const value = scope && results.get(name)?.(reader)
@@ -264,10 +279,12 @@ function listLoopIterationsAcrossHosts(
   entry: StepEntry,
   forEach: Json,
   frame: LoopFrame,
-  loopContext: LoopContext,
+  loopContext: CountingContext,
 ): readonly LoopFrame[] {
   const { spec, path } = entry
   const frames = new Map<string, Map<HostName, Scope>>()
+  const runtimeLabels = new Set<string>()
+  let runtimeLoopId: string | undefined
   let itemCount = 0
   for (const [host, scope] of restrictLoopScopesToStepHosts(spec, frame).scopes) {
     const usedLabels = new Set<string>()
@@ -282,7 +299,23 @@ function listLoopIterationsAcrossHosts(
     }
     try {
       if (!mayConditionHoldForSomeLoopItem(spec, scope, loopContext)) continue
+      const createReader = (one: Scope) => createReaderForScope(one, loopContext)
+      const list = findRuntimeList(forEach, createReader(scope))
+      if (list) {
+        runtimeLoopId ??= takeLoopId(frame.titlePrefix + buildLoopStepName(entry, frame), loopContext)
+        const { scope: inner, label } = enterRuntimeLoop(entry, runtimeLoopId, list, scope, createReader)
+        frames.getOrInsert(label, new Map()).set(host, inner)
+        runtimeLabels.add(label)
+        continue
+      }
       const items = evaluateLoopItems(forEach, scope, loopContext)
+      if (items.length > (spec.maxItems ?? Infinity))
+        throw new StepError(
+          'RB0905',
+          ['maxItems'],
+          `the list has ${items.length} items on ${host}`,
+          "raise 'maxItems'",
+        )
       const hostTextsOfItem = createReaderForScope(scope, loopContext).listHostValues(forEach)
       for (const { item, itemKey } of items) {
         if (++itemCount > MAX_STEPS) break
@@ -310,10 +343,16 @@ function listLoopIterationsAcrossHosts(
   }
   return [...frames].map(([label, scopes]) => ({
     ...frame,
-    items: label === '' ? frame.items : [...frame.items, label],
+    items: label === '' ? frame.items : [...frame.items, runtimeLabels.has(label) ? RUNTIME_ITEM : label],
     labels: label === '' ? frame.labels : [...frame.labels, label],
     scopes,
   }))
+}
+
+/** Groups need not have unique names, so a loop's id also counts its namesakes. */
+function takeLoopId(name: string, { loopIds }: CountingContext): string {
+  loopIds.push(name)
+  return `${name}/${loopIds.filter(other => other === name).length}`
 }
 
 /** A `when` that does not use `item` is evaluated before the loop, so hosts that skip the step need not define the list. */
@@ -350,13 +389,6 @@ function evaluateLoopItems(
   const list = evaluateExpressionsDeep(forEach, createReaderForScope(scope, context), ['forEach'])
   if (isList(list)) return list.map((item, itemKey) => ({ item, itemKey }))
   if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, itemKey: key }))
-  if (isDeferred(list) && isKnownOnlyAtRunTime(list.value))
-    throw new StepError(
-      'RB0921',
-      ['forEach'],
-      `'${list.reference}' is known only later, and a plan has to know its steps`,
-      'loop over something in vars',
-    )
   const message = `'forEach' takes a list or a map, and this is ${describeType(list)}`
   throw new StepError('RB0905', ['forEach'], message, 'as in ${{ vars.users }}')
 }

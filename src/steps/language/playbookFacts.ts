@@ -25,6 +25,8 @@ import { findFileOfFact } from '../entries.ts'
 import { buildScopeForFactsOfFile } from './fileScope.ts'
 
 const MAX_ERROR_CHARS = 200
+/** The limit of an output that is read for a loop's list, which no reviewer has to read. */
+const MAX_LIST_CHARS = 2_000_000
 
 type FactResult = { readonly value: Json } | { readonly exit: number; readonly why: string }
 
@@ -54,8 +56,9 @@ export const playbookFact: Fact<FactResult> = {
       const last = masked(output.split('\n').at(-1) ?? '').slice(0, MAX_ERROR_CHARS)
       return { exit: code, why: `ended with ${code}: ${last}` }
     }
-    if (stdout.length > MAX_FACT_CHARS)
-      return { exit: 0, why: `printed ${stdout.length} characters; ${MAX_FACT_CHARS} at most` }
+    const maxChars = getProperty(args, 'isList') ? MAX_LIST_CHARS : MAX_FACT_CHARS
+    if (stdout.length > maxChars)
+      return { exit: 0, why: `printed ${stdout.length} characters; ${maxChars} at most` }
     // Reject a command's output if it contains a secret, because the output is stored in the plan file.
     if (masked(stdout) !== stdout)
       return {
@@ -257,7 +260,7 @@ function validateFactSpec(name: string, spec: FactSpec): readonly StepError[] {
   const { secret, format, after, default: defaultValue } = spec
   const path = locateFact(name, spec)
   if (after !== undefined && format === 'lines') {
-    const help = 'delete \'format\': a condition can ask facts.NAME.contains("…")'
+    const help = "delete 'format': a condition or a loop can use lines(facts.NAME)"
     return [
       invalidKeys([...path, 'format'], `'${name}' is known only after '${after}', and is no list`, help),
     ]

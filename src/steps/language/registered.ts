@@ -6,13 +6,20 @@ import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
 import { StepError } from '../errors.ts'
 import type { Data } from './data.ts'
 import type { Scope } from './scope.ts'
+import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
 
 /** For each registered name, its value as a host reads it. */
 export type Results = ReadonlyMap<string, (host: HostName) => Data | Error>
 
+/** Stands among the labels of the current items for that of a loop over a runtime value. No label has a NUL character. */
+export const RUNTIME_ITEM = '\0'
+
+export const isInRuntimeLoop = (items: readonly string[]): boolean => items.includes(RUNTIME_ITEM)
+
 /** Each item of a loop has its own output on the host, so a skipped item never reads that of another. */
 function nameOutputOfItem(name: string, items: readonly string[]): string {
-  return items.length === 0 ? name : `${sha256Hex(JSON.stringify(items)).slice(0, 16)}-${name}`
+  if (items.length === 0) return name
+  return `${isInRuntimeLoop(items) ? ITEM_NAME_PREFIX : ''}${sha256Hex(JSON.stringify(items)).slice(0, 16)}-${name}`
 }
 
 export function registerForItem(action: ActionSpec, items: readonly string[]): ActionSpec {

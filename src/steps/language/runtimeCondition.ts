@@ -3,7 +3,7 @@ import { getProperty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
+import type { Check, FactRef, HostName, Json, Step, Value } from '../../plan/step.ts'
 import { CONDITION_FACT, DeferredValue, LATER_FACT, COMPUTED_FACT } from './data.ts'
 import { MASKED_SECRET, PLAIN_MAP } from './deferredExpressions.ts'
 import { watchDoubts } from './doubts.ts'
@@ -84,13 +84,13 @@ export const conditionFact: Fact = {
     stdin: buildJsonTextWithGapsForRuntimeValues(getProperty(args, 'all') ?? []),
   }),
   parse: ({ code, stdout }, args, _masked, _report, readSecret) =>
-    code === 0
-      ? readExpressions(stdout, args, readSecret).every(condition => {
-          const holds = evaluate(condition)
-          if (typeof holds !== 'boolean') throw new Error(`'${condition.when}' gives neither true nor false`)
-          return holds
-        })
-      : undefined,
+    code === 0 ? readExpressions(stdout, args, readSecret).every(evaluateCondition) : undefined,
+}
+
+export function evaluateCondition(condition: DeferredCondition): boolean {
+  const holds = evaluateDeferred(condition)
+  if (typeof holds !== 'boolean') throw new Error(`'${condition.when}' gives neither true nor false`)
+  return holds
 }
 
 /** Evaluates an expression of a message in the same way. */
@@ -106,13 +106,13 @@ export const computedFact: Fact = {
     code === 0
       ? {
           value: readExpressions(stdout, args)
-            .map(one => printValue(evaluate(one)))
+            .map(one => printValue(evaluateDeferred(one)))
             .join(''),
         }
       : undefined,
 }
 
-function readExpressions(
+export function readExpressions(
   printed: string,
   args: Json | undefined,
   readSecret = leaveUnknown,
@@ -120,7 +120,7 @@ function readExpressions(
   return pickMembers(getProperty(args, 'all'), JSON.parse(printed) as Json, readSecret) as DeferredCondition[]
 }
 
-function evaluate({ when, seen: inputs }: DeferredCondition): unknown {
+export function evaluateDeferred({ when, seen: inputs }: DeferredCondition): unknown {
   const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
   const scope = { ...emptyScope, ...inputs } as unknown as Scope
   const { result, doubts } = watchDoubts(() => getUntypedLanguage().withItemVariable.evaluate(when, scope))
@@ -130,9 +130,20 @@ function evaluate({ when, seen: inputs }: DeferredCondition): unknown {
 
 const getInputs = (condition: DeferredCondition): Json => condition.seen
 
-export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
-  const conditionIsFalse = { fact: conditionFact.name, host: step.host, args: { all: conditions }, is: false }
-  return { ...step, ...skipStepIf(conditionIsFalse), ...buildOnlyIfNoteForPlan(conditions) }
+export function buildSkipCheck(host: HostName, conditions: readonly DeferredCondition[]): Check {
+  return { fact: conditionFact.name, host, args: { all: conditions }, is: false }
+}
+
+/** Adds what the run decides about a step: its conditions, and the loop over a runtime value that it is in. */
+export function addRuntimeDecisions(drafted: Step, all: readonly DeferredCondition[], scope: Scope): Step {
+  const step = scope.loop ? { ...drafted, loop: scope.loop } : drafted
+  const conditions = all.filter(({ when }) => when !== scope.loopFilter)
+  if (conditions.length === 0) return step
+  return {
+    ...step,
+    ...skipStepIf(buildSkipCheck(step.host, conditions)),
+    ...buildOnlyIfNoteForPlan(conditions),
+  }
 }
 
 function buildOnlyIfNoteForPlan(conditions: readonly DeferredCondition[]): Pick<Step, 'given'> {

@@ -1,6 +1,6 @@
 import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { Host, HostName, Json } from '../../plan/step.ts'
+import type { Host, HostName, Json, Step } from '../../plan/step.ts'
 import type { KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
 
@@ -43,6 +43,9 @@ export interface Scope {
   readonly open?: readonly string[]
   /** The `when` conditions on the steps that include this file, if they can be evaluated only at run time. */
   readonly later?: readonly DeferredCondition[]
+  /** The enclosing loop over a runtime value, and the `when` that selects its items. Included files have them too. */
+  readonly loop?: NonNullable<Step['loop']>
+  readonly loopFilter?: string
   /** The playbook path of the current `forEach` item. */
   readonly itemAt?: KeyPath
 }

@@ -6,7 +6,7 @@ import { replaceStartTimes } from '../../plan/startTime.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
 import { REGISTER_SCRIPT_NAME } from '../../plan/wrapped.ts'
 import type { Simulation, Simulator } from '../../simulator/simulation.ts'
-import { simulateAnswersOfRequests } from './simulatedAnswers.ts'
+import { simulateAnswersOfRequests, simulateUnknownLists } from './simulatedAnswers.ts'
 
 export interface CustomCommandSimulation {
   /** Ids of the steps whose commands are assumed to succeed. */
@@ -47,6 +47,7 @@ export function simulateCustomCommands(
   }
   const runsWithRuntimeValues = [...runs].filter(([key]) => key.includes(RUNTIME_VALUE))
   const readAnswer = simulateAnswersOfRequests(plan.steps)
+  const readList = simulateUnknownLists(plan.steps, isKnown)
   return {
     taken,
     simulator(line, host, current) {
@@ -75,7 +76,7 @@ export function simulateCustomCommands(
         return SUCCESS
       }
       const goalCheck = goalChecks.get(key)
-      if (goalCheck === undefined) return readAnswer(line, host, current)
+      if (goalCheck === undefined) return readList(line, host, current) ?? readAnswer(line, host, current)
       const { step, exit, output } = goalCheck
       const isGoalMet = step.kind === 'step.waitFor' || current.shared[getDoneFlag(step)] === true
       return isGoalMet ? { ...SUCCESS, code: exit, stdout: output } : GOAL_NOT_MET

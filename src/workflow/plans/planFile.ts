@@ -151,6 +151,7 @@ export async function renderPlan(
     case 'gitlab':
       return (await import('../../views/gitlab.ts')).renderChangeCountsForGitlab(report)
     case 'bash':
+      requireNoRuntimeLoop(report.plan)
       return (await import('../../views/bash.ts')).renderPlanBash(report, indexFactDefinitions(products))
     case 'runbook.md':
       return (await import('../../views/printableRunbook.ts')).renderPrintableRunbook(
@@ -245,4 +246,11 @@ function readFirstCharacter(path: string): string {
   // The file may be missing or unreadable. The write that follows reports any real problem.
   const content = undefinedOnError(() => statSync(path).isFile() && toUtf8(readFileSync(path)).toString())
   return content ? content.slice(0, 1) : ''
+}
+
+function requireNoRuntimeLoop({ steps }: PlanReport['plan']): void {
+  const looped = steps.find(({ loop }) => loop)
+  if (looped === undefined) return
+  const message = `a shell script cannot evaluate the list of '${looped.title}', which is read during the run`
+  throw new CommandError('usage', message, 'for a runbook on paper, write --format runbook.md')
 }

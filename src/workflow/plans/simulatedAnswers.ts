@@ -34,3 +34,25 @@ function addMember(members: Members, [name, ...rest]: readonly string[]): void {
   members[name] = rest.length === 0 ? 'simulated' : inner
   addMember(inner, rest)
 }
+
+const UNKNOWN_OUTPUT = 'runbook-unknown-output'
+
+/** A loop has no items if its list comes from a command that simulated hosts cannot run. */
+export function simulateUnknownLists(
+  steps: readonly Step[],
+  isKnown: (host: string, argv: readonly string[]) => boolean,
+): InstantSimulator {
+  const sources = new Set<string>()
+  visitNestedObjects(
+    steps.map(({ loop }) => loop?.list),
+    object => void ('argv' in object && sources.add(JSON.stringify(object.argv))),
+  )
+  return ({ argv, stdin }, host, { shared }) => {
+    if (argv[0] === 'cat' && stdin?.includes(UNKNOWN_OUTPUT)) return exit(0, '[{"when":"[]","seen":{}}]')
+    if (!sources.has(JSON.stringify(argv))) return undefined
+    const output = shared[`output ${host} ${argv[4]}`]
+    const isUnknown =
+      argv[3] === READ_OUTPUT_SCRIPT_NAME ? output === undefined || output === '{}' : !isKnown(host, argv)
+    return isUnknown ? exit(0, JSON.stringify(UNKNOWN_OUTPUT)) : undefined
+  }
+}

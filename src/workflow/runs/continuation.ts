@@ -16,6 +16,9 @@ import {
 } from './openCommands.ts'
 import { formatRunArgument, getVerb, readPlanningFacts, type StoredRun } from './runFolder.ts'
 import { playbookFact } from '../../steps/language/playbookFacts.ts'
+import { serializeAsData } from '../../plan/itemValues.ts'
+import { getListKey, withoutListedItems } from '../../plan/listedItems.ts'
+import { hasOpenRescue } from '../../run/rescue.ts'
 
 const nameSteps = (steps: readonly Step[]): string =>
   sanitizeOutput(
@@ -42,12 +45,14 @@ export async function prepareContinuation(
     ([key, answer]) => key.startsWith(`${playbookFact.name}@`) && answer !== null,
   )
   const earlier = listStepsFinishedBefore(plan)
+  const lists = listKeptLists(plan, journal)
   const continuation = {
     run: at.id,
     first: plan.continues?.first ?? at.id,
     finished: [...earlier, ...[...finished, ...listFinishedDrains(plan, journal)].map(({ id }) => id)],
     ...(repeatsFrom !== undefined && { repeatsFrom }),
     answers: { ...Object.fromEntries(answers), ...plan.continues?.answers },
+    ...(lists.length > 0 && { lists: Object.fromEntries(lists) }),
   }
   const edited = await compileEditedPlaybook(run, io)
   if (repeatsFrom !== undefined) await requireFinishedStep(run, continuation, io)
@@ -75,6 +80,18 @@ async function requireFinishedStep(run: StoredRun, continuation: Continuation, i
   )
 }
 
+/** A loop keeps its list, unless a cleanup has reopened its group. One that this run has not reached keeps that of an earlier run. */
+function listKeptLists(plan: Plan, { lists, cleanup }: Run): readonly (readonly [string, string])[] {
+  const reopened = new Set(cleanup?.repeat)
+  const templates = withoutListedItems(plan).steps.filter(({ id, loop }) => loop && !reopened.has(id))
+  return templates.flatMap(step => {
+    const [key, items] = [getListKey(step), lists?.get(step.id)]
+    const earlier = step.loop?.repeats ? undefined : plan.continues?.lists?.[key]
+    const json = items ? serializeAsData(items) : earlier
+    return json === undefined ? [] : [[key, json] as const]
+  })
+}
+
 /** A drain has finished once its host is back in the load balancer, unless a cleanup has reopened its group. */
 function listFinishedDrains({ steps }: Plan, journal: Run): readonly Step[] {
   const isDone = (id: string): boolean =>
@@ -88,7 +105,14 @@ export function requireEditableRun(run: StoredRun, io: Io): void {
   // A rollback's run has no `inputs`.
   if (getVerb(origin) !== 'apply' || origin.inputs === undefined)
     throw new CommandError('usage', `--edited continues an \`apply\`, and run ${at.id} is none`, resume)
-  if (isCleanupCutOff(plan, replayJournal(run)))
+  const journal = replayJournal(run)
+  if (hasOpenRescue(journal))
+    throw new CommandError(
+      'refused',
+      `run ${at.id} was interrupted while it rescued a failed step`,
+      `nothing was changed. Finish the rescue with a plain resume of the unedited playbook\nnext: ${resume}`,
+    )
+  if (isCleanupCutOff(plan, journal))
     throw new CommandError(
       'refused',
       `run ${at.id} was interrupted while it cleaned up after a failure`,
@@ -98,10 +122,9 @@ export function requireEditableRun(run: StoredRun, io: Io): void {
 
 /** @throws CommandError if a finished step may have been renamed, since it would then run again */
 function describeEditedSteps(before: Plan, after: Plan, finished: ReadonlySet<Step>): readonly string[] {
-  const [oldSteps, newSteps] = [before, after].map(({ steps }) => steps.filter(isPlaybookAction)) as [
-    Step[],
-    Step[],
-  ]
+  const [oldSteps, newSteps] = [before, after].map(({ steps }) =>
+    steps.filter(step => isPlaybookAction(step) && !step.template),
+  ) as [Step[], Step[]]
   const newById = new Map(newSteps.map(step => [step.id, step]))
   const oldIds = new Set(oldSteps.map(({ id }) => id))
   const added = newSteps.filter(({ id }) => !oldIds.has(id))

@@ -15,6 +15,9 @@ import { withHangHints } from './hangHints.ts'
 import type { JournaledRun, Nesting } from './job.ts'
 import { listOpenCommands } from './openCommands.ts'
 import { formatRunArgument } from './runFolder.ts'
+import { getTemplateId } from '../../plan/itemValues.ts'
+import { withoutListedItems } from '../../plan/listedItems.ts'
+import { createItemFolder } from '../../views/foldItems.ts'
 
 /** Progress display of a run. Errors while showing progress are caught, so that a broken view cannot affect the run. */
 export interface Display {
@@ -73,13 +76,21 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
       firstError ??= String(error)
     }
   }
-  const reattached = past ? listOpenCommands({ at, plan, past }).map(({ step }) => step.id) : []
-  const baseView = withFullLog(await createRunView(job, safely), job, safely)
-  const view = withHangHints(baseView, plan, formatRunArgument(at, io.cwd), reattached)
+  const reattached = past
+    ? listOpenCommands({ at, plan, past }).map(({ step }) => (step.isItem ? getTemplateId(step.id) : step.id))
+    : []
+  const approved = { ...job, plan: withoutListedItems(plan) }
+  const foldItems = createItemFolder(past?.events ?? [])
+  const baseView = withFullLog(await createRunView(approved, safely), approved, safely)
+  const view = withHangHints(baseView, approved.plan, formatRunArgument(at, io.cwd), reattached)
   const timer = setInterval(() => safely(() => view.tick(runtime.clock.now())), TICK_MS)
   return {
     // Redact secrets again after sanitizing, because removing escape sequences can join the pieces of a secret.
-    show: event => safely(() => view.show(runtime.redact.event(sanitizeEvent(event)))),
+    show: event =>
+      safely(() => {
+        for (const one of job.output === 'json' ? [event] : foldItems(event))
+          view.show(runtime.redact.event(sanitizeEvent(one)))
+      }),
     showNotice: text => safely(() => view.showNotice(text)),
     suspend: () => view.suspend(),
     resume: () => view.resume(),

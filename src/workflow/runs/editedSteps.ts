@@ -13,6 +13,7 @@ import { compilePlanOffline } from '../observe/observation.ts'
 import { isCleanupCutOff, listUnfinishedSteps, replayJournal } from './openCommands.ts'
 import { readPlanningFacts, type StoredRun } from './runFolder.ts'
 import type { Facts } from '../../plan/fact.ts'
+import { withListedItems } from '../../plan/listedItems.ts'
 
 /** Lists the unfinished steps of an `apply` that the playbook no longer has, or that it would now do differently. */
 export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise<readonly Step[]> {
@@ -34,10 +35,8 @@ export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise
  * Compiles the playbook with the flags and facts of the run's own plan, so that only the edit makes a difference.
  * A run that was fetched from a host has no facts, so empty hosts are assumed. Returns undefined if the flags no longer fit.
  */
-export async function compileEditedPlaybook(
-  { at, plan, origin }: StoredRun,
-  io: Io,
-): Promise<Plan | undefined> {
+export async function compileEditedPlaybook(run: StoredRun, io: Io): Promise<Plan | undefined> {
+  const { at, plan, origin } = run
   const flags = getWithoutAndOnlyFlagValues(plan)
   try {
     const loaded = await loadValidPlaybook(origin.playbook, io, origin.prune, flags.without, flags.only)
@@ -45,7 +44,7 @@ export async function compileEditedPlaybook(
     const playbook = applyMayFailFlag({ ...loaded, topology }, origin.mayFail)
     const facts =
       readPlanningFacts(at) ?? compilePlanOffline(playbook.topology, playbook.digest, products).facts
-    return compileWithFacts(playbook, plan, facts)
+    return withListedItems(compileWithFacts(playbook, plan, facts), replayJournal(run).lists)
   } catch (error) {
     if (error instanceof CommandError) return undefined
     throw error

@@ -16,6 +16,7 @@ import { isPlaybookAction } from '../../plan/effects.ts'
 import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 import { wouldAssertFailAgain } from '../../plan/failedAssert.ts'
 import { isObject } from '../../plan/check.ts'
+import { getTemplateId } from '../../plan/itemValues.ts'
 
 /** A command of a run that may still be running on its host. */
 export interface OpenCommand {
@@ -47,7 +48,8 @@ export function listFinishedCustomSteps({ steps }: Plan, journal: Run): readonly
 /** Lists the steps that earlier runs have finished, and that this continuation of them does not repeat. */
 export function listStepsFinishedBefore({ continues, steps }: Plan): readonly StepId[] {
   const planned = new Set(steps.map(({ id }) => id))
-  return continues?.finished.filter(id => !planned.has(id)) ?? []
+  const repeatedLoops = new Set(steps.filter(({ loop }) => loop?.repeats).map(({ id }) => id))
+  return continues?.finished.filter(id => !planned.has(id) && !repeatedLoops.has(getTemplateId(id))) ?? []
 }
 
 /** Lists the steps whose registered output has failed an `assert`. Only running them again can produce a different value. */

@@ -3,7 +3,7 @@ import { planDigest } from '../../plan/canonical.ts'
 import type { Plan } from '../../plan/step.ts'
 import { parseStored, type StoredKind } from '../../plan/stored.ts'
 import type { Event } from '../../run/event.ts'
-import { applyEvents, createRunState } from '../../run/fold.ts'
+import { applyEvents, createRunState, withItemsOfJournal } from '../../run/fold.ts'
 import { downloadRunFile, wasJsonUploadCutOffBetweenChunks } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { describeCommandsForReview } from './fetchedWork.ts'
@@ -46,7 +46,7 @@ export function parseAndValidateRun(id: string, { plan: planFile, run: runFile, 
   const completeLines = journal.toString().split('\n').slice(0, -1)
   const events = completeLines.map(line => parse('journal', 'runEvent', line) as Event)
   throwUnlessReplayableAndPrintable(id, { plan, origin }, events)
-  return { plan, origin, journal, events }
+  return { plan: withItemsOfJournal(plan, events), origin, journal, events }
 }
 
 /** Throws for what no schema can tell, such as an impossible order of events. */

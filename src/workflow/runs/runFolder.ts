@@ -32,6 +32,7 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import { parseIdTime } from '../../plan/startTime.ts'
 import { ignoreOwnFolder } from '../../adapters/terminal/gitignore.ts'
 import { getInventory, nameWithInventory } from '../../adapters/terminal/inventoryFlag.ts'
+import { withItemsOfJournal } from '../../run/fold.ts'
 
 /** Contents of run.json, which records how a run was started and how to reach its hosts, so that the run can be resumed. */
 export interface RunOrigin {
@@ -269,7 +270,12 @@ export function loadRun(runsDir: string, id: string | undefined): StoredRun {
       `${join(runFolder.folder, 'plan.json')} was changed after run ${chosen} began: its digest does not match the journal`,
       'restore the original file, or fetch the run from a host: runbook resume --from-host HOST FILE --runs-dir elsewhere',
     )
-  return { at: runFolder, plan: upgradePlan(plan), origin: upgradeOrigin(origin), past }
+  return {
+    at: runFolder,
+    plan: withItemsOfJournal(upgradePlan(plan), past.events),
+    origin: upgradeOrigin(origin),
+    past,
+  }
 }
 
 /** Early versions stored a migration's `--except` beside its other options. */

@@ -22,7 +22,7 @@ import { findHintForFailedStep } from '../../products/errorHints.ts'
 import type { Event } from '../../run/event.ts'
 import { executePlan } from '../../run/execute.ts'
 import { compareRunWithPlan } from '../../run/fidelity.ts'
-import { createRunState, type Run } from '../../run/fold.ts'
+import { createRunState, isStopFailure, type Run } from '../../run/fold.ts'
 import {
   syncJournalBeforeHostChanges,
   syncJournalBeforeImageCopies,
@@ -52,6 +52,8 @@ import { formatRunArgument } from './runFolder.ts'
 import { formatWaiverOffer, listWaivers, withWaivers } from './waivers.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { withStartTime } from '../../plan/startTime.ts'
+import { getTemplateId, isTemplate } from '../../plan/itemValues.ts'
+import { withListedItems } from '../../plan/listedItems.ts'
 
 /** Host locks are renewed this often, which is frequent enough for a lock to survive one lost renewal. */
 const HEARTBEAT_MS = 20_000
@@ -138,12 +140,13 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const displayError = await display.close()
   if (displayError !== undefined)
     io.err(`progress could not be shown: ${stripVTControlCharacters(displayError)}\n`)
-  const code = chooseExitCode(job, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
+  const listed = { ...job, plan: withListedItems(plan, run.lists) }
+  const code = chooseExitCode(listed, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
   if (job.onlyCleansUp) return code
   // The journal records a cancelled wait or prompt as a failure, but to the operator the run has only stopped.
   const wasStopped = run.outcome === 'failed' && code === exitCodeOfRun('stopped', interrupt.stoppedBy())
   await printSummary(
-    job,
+    listed,
     { run: wasStopped ? { ...run, outcome: 'stopped' } : run, results },
     startedOps,
     startedMs,
@@ -160,7 +163,7 @@ function createProgressNoter({ plan, at }: JournaledRun): (event: Event) => void
   let lastChange = ''
   return event => {
     if (event.kind !== 'op-started' && event.kind !== 'step-done') return
-    const title = titles.get(event.step)
+    const title = titles.get(event.step) ?? titles.get(getTemplateId(event.step))
     if (title === undefined) return
     if (event.kind === 'op-started') unfinished.add(event.step)
     else {
@@ -180,8 +183,9 @@ function createShownTextPrinter({ plan, io }: JournaledRun, display: Display): (
     plan.steps.filter(({ kind }) => kind === 'step.show').map(({ id }) => [id, [] as string[]]),
   )
   return event => {
-    if (event.kind === 'output') texts.get(event.step)?.push(`${event.host}: ${sanitizeOutput(event.line)}\n`)
-    const lines = event.kind === 'step-done' && texts.get(event.step)?.splice(0)
+    const text = 'step' in event ? (texts.get(event.step) ?? texts.get(getTemplateId(event.step))) : undefined
+    if (event.kind === 'output') text?.push(`${event.host}: ${sanitizeOutput(event.line)}\n`)
+    const lines = event.kind === 'step-done' && text?.splice(0)
     if (!lines) return
     display.suspend()
     io.err(lines.join(''))
@@ -340,8 +344,9 @@ function chooseExitCode(
   // failures, the cluster is fine, so do not exit with the code for a failed run.
   const isUnanswered = (step: Step): boolean => {
     const { failure } = run.steps.get(step.id) ?? {}
-    if (failure?.why !== 'interrupted' || failure.declined) return false
-    return isWaitOnlyStep(step) || step.run.some(op => 'ask' in op)
+    if (failure?.why !== 'interrupted' || failure.declined || isTemplate(step)) return false
+    const wasQuestionOpen = 'unanswered' in failure || isStopFailure(failure)
+    return isWaitOnlyStep(step) || (wasQuestionOpen && step.run.some(op => 'ask' in op))
   }
   const failed = plan.steps.filter(({ id }) => run.steps.get(id)?.failure !== undefined)
   if (run.outcome === 'failed' && failed.every(isUnanswered)) {

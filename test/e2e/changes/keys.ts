@@ -527,6 +527,8 @@ export const clusters: {
       'steps[].tags': ['steps.18.tags', ['web'], { silent: 'what `--tags` chooses' }],
       'steps[].retryDelaySeconds': ['steps.18.steps.0.retryDelaySeconds', 30, patience],
       'steps[].rescue': ['steps.18.rescue', [cleanup], { silent: 'what becomes of a failure' }],
+      'steps[].continueAfterRescue': ['steps.18.continueAfterRescue', true, 'RB0903'],
+      'steps[].maxItems': ['steps.16.maxItems', 5, { silent: 'how long a list may be' }],
       'steps[].always': ['steps.18.always', [cleanup], 'step.file'],
       'steps[].steps': ['steps.18.steps.0.file.content', 'y', 'step.file'],
       'steps[].drain.on': ['steps.18.drain', { on: ['m1'], haproxy: 'a' }, idle],

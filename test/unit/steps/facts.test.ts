@@ -476,7 +476,7 @@ describe('facts of a playbook', () => {
       ],
       [
         known() + using('forEach: "${{ facts.made }}", file: { path: "/${{ item }}", content: x }'),
-        "RB0921 'facts.made' is known only later, and a plan has to know its steps; loop over something in vars",
+        "RB0905 'forEach' takes a list or a map, and 'facts.made' is a text; write ${{ lines(facts.made) }}",
       ],
       [
         known() + using('file: { path: /x, content: "${{ facts.made + vars.release }}" }'),

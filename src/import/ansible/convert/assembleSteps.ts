@@ -7,6 +7,7 @@ import { type ConvertedStep, omitUndefined, type TaskContext, shellScript } from
 import { UnsupportedError } from '../unsupported.ts'
 import type { Variant } from '../variants.ts'
 import { isCommandModule } from './outcomes.ts'
+import { withRuntimeItem } from '../facts.ts'
 
 function canFollowChange({ command, reboot }: ConvertedStep): boolean {
   return (command ?? reboot) !== undefined
@@ -69,7 +70,8 @@ export function assembleSteps(
   return variants.flatMap(variant => {
     let previous = ''
     return variant.steps.map(
-      ({ purpose, followsChange, when: actionCondition = 'true', ...action }): CustomStep => {
+      ({ purpose, followsChange, when: actionCondition = 'true', ...converted }): CustomStep => {
+        const action = loop?.isReadDuringRun ? withRuntimeItem(converted) : converted
         const labels = [...variant.labels, ...(purpose === undefined ? [] : [purpose])]
         const base = report.takeName(labels.length === 0 ? title : `${title} (${labels.join(', ')})`)
         const name = loop === undefined ? base : appendLoopLabel(base, loop)

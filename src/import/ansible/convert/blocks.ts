@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import type { InheritedContext } from '../keywords.ts'
 import { childLocation, type SourceLocation } from '../source.ts'
@@ -12,7 +13,7 @@ export function convertBlock(
 ): readonly CustomStep[] {
   const { scope } = inherited
   const { store } = scope.fields
-  const { handlers, report } = conversion
+  const { report } = conversion
   const convertCleanUp = (key: string): CustomStep[] => [
     ...convertList(childLocation(location, key), { ...inherited, cleansUp: true }),
   ]
@@ -20,20 +21,22 @@ export function convertBlock(
     ...inherited,
     ...(task['rescue'] !== undefined && { isRescued: true }),
   })
-  // The run ends after `rescue`, so later tasks see nothing of it.
+  // The plan does not know whether `rescue` runs, so later tasks see none of its variables.
   const values = { setByTasks: new Map(store.setByTasks), varsIncludes: [...store.varsIncludes] }
-  const [pending, lastStep] = [[...handlers.pending], conversion.lastStep]
+  const { lastStep } = conversion
   const rescue = convertCleanUp('rescue')
+  if (!isDeepStrictEqual([store.setByTasks, store.varsIncludes], [values.setByTasks, values.varsIncludes]))
+    scope.warnOutcomeMayDiffer("later tasks do not see the variables that 'rescue' sets")
   Object.assign(store, values)
   Object.assign(conversion, { lastStep })
-  handlers.pending = pending
   const always = convertCleanUp('always')
-  if (task['rescue'] !== undefined)
-    scope.warnOutcomeMayDiffer("after 'rescue' the run still fails, and Ansible goes on")
+  if (task['rescue'] !== undefined && rescue.length === 0)
+    scope.warnOutcomeMayDiffer("'rescue' became no step, so a failure stops the run, and Ansible goes on")
   if (rescue.length + always.length === 0) return steps
   if (inherited.cleansUp) {
     scope.warnOutcomeMayDiffer("'rescue' and 'always' within one of these do not run after a failure")
     return [...steps, ...always]
   }
-  return [{ name: report.takeName(title), steps: [...steps], rescue, always }]
+  const group = { name: report.takeName(title), steps: [...steps], rescue, always }
+  return [{ ...group, ...(rescue.length > 0 && { continueAfterRescue: true }) }]
 }
