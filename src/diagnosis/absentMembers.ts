@@ -3,7 +3,10 @@ import type { Topology } from '../playbook/topology.ts'
 import { findDtrMembership, type ObservedMember } from './dtrMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 
-/** True if `absent` names a replica, or the node of a replica that the playbook no longer lists. */
+/**
+ * True if the playbook asks for this DTR replica to be removed. It can do so by listing the replica's id in `absent.replicas`.
+ * For a replica that is no longer in `dtr.replicas`, listing its host in `absent.nodes` has the same effect.
+ */
 export function isReplicaAbsent(
   { absent, dtr }: Topology,
   { id, host }: Pick<ObservedMember, 'id' | 'host'>,

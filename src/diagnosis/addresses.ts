@@ -14,8 +14,9 @@ import { cacheByPair } from '../plan/cached.ts'
 import type { Machine } from '../plan/machine.ts'
 
 /**
- * Lists the queries that map addresses to machines. None is needed if the swarm uses the playbook's addresses.
- * For unreachable hosts, the addresses come from the hosts' record.
+ * Lists the queries that find out which IP addresses each host has, so that an address in the swarm can be matched to a host.
+ * Returns no queries if the swarm uses the same IP addresses as the playbook.
+ * An unreachable host cannot report its addresses, so the queries also read the cluster description that the managers store.
  */
 export function listAddressQueries(topology: Topology): readonly FactRef[] {
   const { name, hosts, docker, swarm } = topology
@@ -27,7 +28,10 @@ export function listAddressQueries(topology: Topology): readonly FactRef[] {
   ]
 }
 
-/** Lists a host's other IP addresses. What the host reports takes precedence over the swarm's node list and the record. */
+/**
+ * Lists the IP addresses that a host has besides its address in the playbook. If the host does not report them itself, they are
+ * taken from the swarm's node list and from the cluster description that the managers store.
+ */
 function listOtherAddresses(topology: Topology, facts: Facts, host: Host): readonly string[] {
   const { nodeAddr } = lookUpAnswer(swarmQuery(host.name), facts) ?? {}
   const reported = lookUpAnswer(machineIdentityQuery(host.name), facts)?.addresses
@@ -55,7 +59,10 @@ const readAddresses = cacheByPair(
     ),
 )
 
-/** Lists the playbook's machines with their other addresses, in the form that the hosts' record and backups store. */
+/**
+ * Lists the playbook's machines, each with any additional IP addresses that it has.
+ * This list is saved on the hosts and in backups.
+ */
 export function readMachines(topology: Topology, facts: Facts): readonly Machine[] {
   return listMachines(topology).map(machine => {
     const addresses = readAddresses(topology, facts).get(machine.name) ?? []

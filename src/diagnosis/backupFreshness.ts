@@ -43,7 +43,7 @@ export type BackupFreshness =
   | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
   /** Backups exist, but none is complete and verified. */
   | { readonly is: 'unverified'; readonly set: string }
-  /** `restored` names the backup set from which the cluster was restored. */
+  /** No backup has been made. If the cluster was itself restored from a backup, `restored` is the name of that backup. */
   | { readonly is: 'none'; readonly restored?: string }
   /** No manager answered. */
   | { readonly is: 'unknown' }
@@ -133,7 +133,10 @@ function listPlaybookBackupRecords(topology: Topology, facts: Facts): readonly B
   return listBackupRecords(topology, facts)?.filter(({ cluster }) => cluster === topology.name)
 }
 
-/** Records of earlier releases do not name their playbook. They get this one's name if the backup's contents fit it. */
+/**
+ * The hosts keep an entry for each backup. Entries from older runbook versions do not say which playbook made the backup.
+ * Such an entry is attributed to the current playbook if the backup contains the kind of data that this playbook backs up.
+ */
 function withOwner(topology: Topology, record: BackupRecord): BackupRecord {
   const isOwn = record.cluster === undefined && couldContentsBeFromPlaybook(topology, record)
   return isOwn ? { ...record, cluster: topology.name } : record
@@ -166,7 +169,7 @@ export function listVerifiedBackups(topology: Topology, facts: Facts): readonly 
   return [...new Set(records?.map(({ set: backupSet }) => backupSet))]
 }
 
-/** Returns the facts with a backup flagged as damaged or missing in every host's records. */
+/** Returns a copy of the hosts' query results in which the given backup is flagged as damaged or missing. */
 export function withDamagedBackup(
   topology: Topology,
   facts: Facts,
@@ -200,7 +203,10 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   return flaws.length > 0 ? flaws : listDataLackingInBackup(topology, facts, records)
 }
 
-/** Lists the data that exists and should be backed up, and that was added or declared after the newest backup. */
+/**
+ * Lists the volumes, services and images that should be backed up but are not in the newest verified backup.
+ * This happens if they were created, or added to the playbook, after that backup was made.
+ */
 function listDataLackingInBackup(
   topology: Topology,
   facts: Facts,
@@ -241,8 +247,8 @@ function listDataNamesToBackUp(topology: Topology): readonly string[] {
 }
 
 /**
- * Lists the last test restore of a volume or service for each backup, newest backup first.
- * A host that was down during a test has an earlier result, or none.
+ * Lists the latest test-restore result of one volume or service for each backup, newest backup first.
+ * The hosts can disagree, because a host that was down during a test still has an earlier result, or no result.
  */
 function listLastRestoreTrials(records: readonly BackupRecord[], dataName: string) {
   const restoreTrials = records.flatMap(({ set: backupName, trials: restoreTrialByDataName }) => {
@@ -286,8 +292,9 @@ export function summarizeRestoreTrials(topology: Topology, facts: Facts, nowMs: 
 }
 
 /**
- * Lists the volumes and services for which a backup was marked as showing data loss.
- * A mark for lost images is reported with the hosts' note of that loss instead.
+ * Each new backup is checked for signs of data loss.
+ * Lists the volumes and services for which the latest check found such signs, unless the playbook accepts the loss.
+ * Lost images are left out, because the hosts store that loss in a file of its own, from which it is reported.
  */
 function listUnacceptedLossMarks(
   topology: Topology,
@@ -308,7 +315,7 @@ function listUnacceptedLossMarks(
     }))
 }
 
-/** Lists the warnings with which the volumes and services of the newest usable backup set were copied or dumped. */
+/** Lists the warnings that came up while the newest verified backup was copying volumes or dumping databases. */
 export function listBackupCaveats(topology: Topology, facts: Facts): readonly Caveat[] {
   const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup) ?? []
   const newestVerified = records.find(record => record.verified)

@@ -19,11 +19,14 @@ import { machineIdentityQuery } from '../os/facts.ts'
 import { isSameIp } from '../plan/ip.ts'
 
 /**
- * True if a backup was made of the cluster that a playbook or another backup describes. The names must always match, and:
- * - `hosts`: the playbook still has the manager, a member or the registry that was backed up.
- * - `swarm`, `swarmIds`: it is the same swarm, or one that a restore created to replace it. A reset starts a different swarm.
- * - `registry`: the images come from the same registry. The open-source registry's port may differ; DTR's swarm may not.
- * - `exactly`: nothing that identifies the cluster differs. Only such a backup may be deleted.
+ * True if a backup was made of the given cluster, which is described by a playbook or by another backup.
+ * The cluster names must always match. `by` selects an additional test:
+ * - `hosts`: the playbook still contains the manager, the registry or one of the other hosts that were backed up.
+ * - `swarm`, `swarmIds`: the swarm is the same, or was created by a restore to replace the backed-up swarm. A swarm that was
+ *   created after `runbook reset` counts as a different swarm.
+ * - `registry`: the images come from the same registry. For the open-source registry, the port may have changed. For DTR, the
+ *   swarm must be the same.
+ * - `exactly`: everything that identifies the cluster is equal. A backup may be deleted only if it passes this test.
  */
 export function isBackupOf(
   cluster: Topology,
@@ -62,7 +65,10 @@ function isFromPlaybookHosts({ registry, storage, hosts }: Topology, set: Backup
   return isSameRegistry(set, { externalUrl: registry.externalUrl, storage: nameStorage(storage) })
 }
 
-/** True if the backup has the open-source registry's hostname or its NFS export. Port and scheme may have been edited since. */
+/**
+ * True if the backed-up registry has the same hostname or the same NFS export as the given registry.
+ * The port and the URL scheme are ignored, because the user may have changed them since the backup.
+ */
 function isSameRegistry(
   { registry: backedUp }: BackupSet,
   { externalUrl, storage }: { readonly externalUrl: string; readonly storage: string },
@@ -73,7 +79,10 @@ function isSameRegistry(
   return hasSameExport || hostNameOf(backedUp.externalUrl) === hostNameOf(externalUrl)
 }
 
-/** True if the backup's Raft log can be restored, which needs a manager with the name and address it was backed up on. */
+/**
+ * True if the manager on which the backup was made is still in the playbook, with the same name and address.
+ * The swarm's Raft log can be restored only on such a manager.
+ */
 export function isFromPresentManager(topology: Topology, set: BackupSet): boolean {
   if (!set.parts.includes('swarm')) return false
   return listClusterManagers(topology).includes(set.swarm.host) && isBackupOf(topology, set, 'hosts')
@@ -87,12 +96,16 @@ export function listSwarmIdsOfManager(facts: Facts, host: HostName): readonly st
 export const managesSwarmOf = (facts: Facts, host: HostName, set: BackupSet): boolean =>
   listSwarmIdsOfManager(facts, host).includes(getSwarmOrigin(set))
 
-/** True if a restore does not use the backup's Raft log, but creates a new swarm from the playbook, or has already done so. */
+/**
+ * True if restoring this backup creates a new swarm from the playbook instead of restoring the backed-up Raft log.
+ * Also true if an earlier restore has already created that new swarm.
+ */
 export function needsNewSwarm(topology: Topology, facts: Facts, set: BackupSet): boolean {
   const managesSuccessor = (host: HostName): boolean =>
     managesSwarmOf(facts, host, set) && getSwarmField(facts, host, 'clusterId') !== set.swarm.clusterId
   if (!isOfSwarm(set)) return false
-  // A replacement machine with the same name may not have the address that is stored in the Raft log.
+  // The Raft log contains the IP address of the manager that was backed up.
+  // A replacement machine with the same name may have a different address, and then cannot use the log.
   const { host, advertised } = set.swarm
   const addresses = lookUpAnswer(machineIdentityQuery(host), facts)?.addresses
   if (advertised !== undefined && addresses?.every(one => !isSameIp(one, advertised))) return true

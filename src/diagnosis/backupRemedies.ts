@@ -3,7 +3,7 @@ import { DATA_LOST, TRIAL_FAILED } from '../findings/volumes.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Remedy } from './remedy.ts'
 
-/** The rows of remedies.ts for backup problems that a new backup alone would not fix. */
+/** The advice that `runbook status` gives for backup problems that cannot be fixed by simply making a new backup. */
 export const badBackupRemedies: readonly Remedy[] = [
   {
     when: d => d.backup === 'badRepository' && d.data.is === 'intact',

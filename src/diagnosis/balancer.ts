@@ -50,14 +50,17 @@ export function findBalancersToStart(topology: Topology, facts: Facts): readonly
   return isUcpBalancerUnreachable(topology, facts) ? listBalancersThatOnlyNeedStart(topology, facts) : []
 }
 
-/** Lists the hosts whose only role is load balancer, and the labels of replaced machines that had only that role. */
+/**
+ * Lists the hosts that are load balancers and nothing else, and so hold no data.
+ * The list includes old machines that the playbook replaces, provided that their replacements are pure load balancers too.
+ */
 export function listHostsThatOnlyBalance(
   topology: Topology,
   successions: readonly { readonly machine: ReplacedMachine; readonly label: string }[] = [],
 ): readonly string[] {
   const { loadBalancer: _, ...otherRoles } = topology.roles
   const hostsWithOtherRole = new Set(Object.values(otherRoles).flat())
-  // `Machine.roles` has only built-in roles and services, so the playbook's own roles are checked too.
+  // `Machine.roles` omits the roles that the user defines in the playbook, so those roles need a separate check.
   const onlyBalances = ({ name, roles }: Machine): boolean =>
     roles.join() === 'loadBalancer' && !hostsWithOtherRole.has(name)
   const current = listMachines(topology).filter(onlyBalances)

@@ -24,40 +24,46 @@ export interface RestoreNeed<Backup = ListedBackup> {
   readonly wanted?: WantedData | undefined
   /** The part of the cluster that is lost. */
   readonly loss?: Pick<Loss, 'isRestorableFrom'> | undefined
-  /** Filters the backups that may be the source. Rejected backups still help to tell which cluster replaced which. */
+  /**
+   * Only backups that pass this filter can be chosen. The caller should not remove the other backups from the list, because they
+   * are still needed to work out which cluster has replaced which.
+   */
   readonly accepts?: ((backup: Backup) => boolean) | undefined
 }
 
 type Complete<Backup> = Backup & { readonly set: BackupSet }
 
-/** A backup that is marked or damaged in one part may have the newest copy of another, so a restore can use several backups. */
+/**
+ * The backups that a restore reads. It may need several: a newer backup that is damaged or shows data loss in one volume can
+ * still have the newest good copy of another volume.
+ */
 interface RestoreChoice<Backup> {
   /**
-   * The main backup, which supplies everything that no later backup does.
-   * If no other backup has the data, it may be damaged, or come from a replaced cluster (see `mustBeNamed`).
+   * The main backup. Everything is restored from it, except for the data that the fields below take from newer backups.
+   * As a last resort, this can be a damaged backup, or a backup made by a cluster that had already been replaced.
    */
   readonly source: Backup
-  /** For each volume or service that has a newer sound copy, the later backup with that copy. */
+  /** Maps the name of a volume or service to a backup that is newer than the main backup and has a good copy of that data. */
   readonly laterData: ReadonlyMap<string, Backup>
   /**
-   * For a swarm without UCP, the later backup with the newest configs and secrets.
-   * `laterSwarm` is the same, but limited to backups whose manager is still in the playbook.
+   * For a swarm without UCP: a backup that is newer than the main backup, and has the swarm's newest configs and secrets.
+   * `laterSwarm` is chosen in the same way, but only among backups that were made on a manager that is still in the playbook.
    */
   readonly newestSwarm: Backup | undefined
   readonly laterSwarm: Backup | undefined
   /**
-   * For a swarm without UCP, the newest earlier backup whose manager is still in the playbook.
-   * Its data is older too, so it is never chosen automatically.
+   * For a swarm without UCP: the newest backup that is older than the main backup and was made on a manager that is still in the
+   * playbook. Restoring it would lose more data, so it is never chosen automatically.
    */
   readonly earlierSwarm: Backup | undefined
   /**
-   * A later backup, made after images were lost.
-   * Restoring the open-source registry only adds tags, so this backup can be restored on top.
+   * A backup that is newer than the main backup, but was made after some images had been lost. A restore of the open-source
+   * registry adds tags and never removes any, so this backup can be restored on top of the main backup.
    */
   readonly laterImages: Backup | undefined
 }
 
-/** The cluster for which a set is chosen. */
+/** The cluster to restore, and a function that tells whether a backup belongs to that cluster. */
 interface Owner {
   readonly topology: Topology
   readonly isOwn: (backup: Complete<ListedBackup>) => boolean
@@ -65,10 +71,13 @@ interface Owner {
 
 const isOfReplacedCluster = ({ replacedAt }: ListedBackup): boolean => replacedAt !== undefined
 
-/** The files of a backup set from which its swarm is restored. The papers have the unlock key. */
+/** The files of a backup that are needed to restore the swarm. The 'papers' archive contains the swarm's unlock key. */
 export const SWARM_FILES = ['set.json', archiveFileName('papers'), archiveFileName('swarm')]
 
-/** @param newestFirst all sets of the store */
+/**
+ * Chooses the backups to restore from. Returns undefined if there is no suitable backup.
+ * @param newestFirst every backup in the backup store
+ */
 export function chooseRestore<Backup extends ListedBackup>(
   topology: Topology,
   newestFirst: readonly Backup[],
@@ -81,10 +90,12 @@ export function chooseRestore<Backup extends ListedBackup>(
   const owner = { topology, isOwn: createOwnerTest(topology, complete) }
   const source = chooseSource(owner, complete.filter(need.accepts ?? (() => true)), need)
   if (!source) return undefined
-  // A replaced cluster and its replacement have diverged, so a restore never mixes their backups.
+  // An old cluster may go on making backups after a restore has replaced it with a new cluster.
+  // The two clusters then have different data, so a restore never combines backups from both.
   const sets = complete.filter(backup => isOfReplacedCluster(backup) === isOfReplacedCluster(source))
   const later = sets.slice(0, sets.indexOf(source))
-  // If a later sound backup was skipped, the user wants the older data, so nothing is taken from later backups.
+  // If the chosen backup is not the newest good backup, the user wants the older data.
+  // In that case, do not add any data from newer backups.
   const usable = later.some(isSoundBackup) ? [] : later
   const laterData = new Map<string, Complete<Backup>>()
   for (const { name } of source.data) {
@@ -123,11 +134,15 @@ export function withSwarmOf(later: Complete<ListedBackup> | undefined, backupSet
 }
 
 /**
- * Other clusters may have the same name. A backup belongs to the playbook if it was made on the playbook's hosts, of the same
- * swarm, or of a cluster that replaced those hosts.
+ * Returns a function that tells whether a backup belongs to this playbook's cluster.
+ * The name is not enough, because other clusters may have the same name. A backup belongs to the cluster in three cases:
+ * - It was made on the playbook's hosts.
+ * - It is of the same swarm as a backup that was made on those hosts.
+ * - It was made by a cluster that has replaced those hosts.
  */
 function createOwnerTest(topology: Topology, sets: readonly Complete<ListedBackup>[]): Owner['isOwn'] {
-  // The newest backup's manager may have left the playbook while an older backup's has not, so all backups are checked.
+  // The newest backup may have been made on a manager that has since been removed from the playbook.
+  // An older backup may still match the playbook's hosts, so look at all backups.
   const ofOwnHosts = sets.map(({ set }) => set).filter(set => isBackupOf(topology, set, 'hosts'))
   const swarmIds = ofOwnHosts.map(getSwarmOrigin).filter(id => id !== '')
   const makers = ofOwnHosts.map(nameMaker)
@@ -137,7 +152,10 @@ function createOwnerTest(topology: Topology, sets: readonly Complete<ListedBacku
     predecessors.some(name => makers.includes(name))
 }
 
-/** Prefers the named backup, then the best one. Backups that a cluster made after it was replaced come last. */
+/**
+ * Chooses the main backup of a restore: the backup that the user asked for by name, or else the backup with the fewest problems.
+ * Backups that an old cluster made after it had been replaced are the last resort.
+ */
 function chooseSource<Backup extends Complete<ListedBackup>>(
   owner: Owner,
   sets: readonly Backup[],
@@ -158,7 +176,10 @@ function chooseSource<Backup extends Complete<ListedBackup>>(
   )
 }
 
-/** False if a named backup is damaged, or has no good copy of the wanted data. That data then comes from another backup. */
+/**
+ * True if the backup is undamaged and has a good copy of all the wanted data.
+ * If the backup that the user picked fails this test, the data is restored from another backup.
+ */
 function canBringBack(backup: ListedBackup, wanted: WantedData | undefined): boolean {
   const { parts = [] } = wanted ?? {}
   const hasCopy = (part: string): boolean => backup.data.some(({ name, doubt }) => name === part && !doubt)
@@ -166,8 +187,9 @@ function canBringBack(backup: ListedBackup, wanted: WantedData | undefined): boo
 }
 
 /**
- * True if DTR should be rebuilt from this backup although it is marked. Missing layers can be added from an older backup
- * afterwards, whereas two databases cannot be merged. False for a storage snapshot, which would bring the damaged storage back.
+ * True if the backup has lost image layers, but its DTR database is intact. DTR should be rebuilt from such a backup rather than
+ * from an older one: missing layers can be added from an older backup afterwards, but two databases cannot be merged. Always
+ * false if the images were backed up as a storage snapshot, since restoring the snapshot would bring the damage back.
  */
 function lacksOnlyLayers(backup: Complete<ListedBackup>): boolean {
   const { set, assessment } = backup
@@ -195,8 +217,8 @@ function sortBestFirst<Backup extends Complete<ListedBackup>>(
 }
 
 /**
- * Returns the newest backup with a sound copy of the wanted data, even if it is marked for other data.
- * Falls back to the best backup that has some of the data.
+ * Returns the newest backup that has a good copy of the wanted volumes and services, even if other data in that backup was lost.
+ * If there is no such backup, returns the best backup that has at least some of the wanted data.
  */
 function findNewestCopy<Backup extends Complete<ListedBackup>>(
   owner: Owner,
@@ -218,7 +240,8 @@ function findNewestCopy<Backup extends Complete<ListedBackup>>(
     listCopies(backup).length === parts.length &&
     explainDamage(backup, wanted) === undefined &&
     isTrustedFor(backup, parts) &&
-    // Earlier releases marked a backup without naming the affected part, so the sizes are compared again here.
+    // Older runbook versions flagged a backup as showing data loss without saying which volume or service was affected.
+    // So compare the sizes again here to see whether the wanted data has shrunk.
     listCopies(backup).every(part => explainShrinking(part, [best]) === undefined)
   return sets.find(backup => backup === best || isAsGoodAsBest(backup))
 }

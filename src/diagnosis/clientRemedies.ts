@@ -1,4 +1,6 @@
-/** The rows of remedies.ts for problems that fail clients, now or soon, although all members are up. */
+/**
+ * The advice that `runbook status` gives when all servers are up but clients fail, or soon will, as with an expiring certificate.
+ */
 import type { Diagnosis } from './diagnosis.ts'
 import type { Remedy } from './remedy.ts'
 

@@ -1,4 +1,7 @@
-/** The sections of a playbook that declare the cluster, in their written form, which every later version can read. */
+/**
+ * Helpers for the playbook sections that describe the cluster, such as `ucp` and `dtr`. The sections are kept as the user wrote
+ * them, rather than in an internal format, so that every later runbook version can read a stored copy.
+ */
 import { isObject } from '../plan/check.ts'
 import type { HostName, Json } from '../plan/step.ts'
 import type { Playbook } from '../playbook/generated/schema.gen.ts'
@@ -13,7 +16,10 @@ export type ClusterSections = { readonly [name in (typeof SECTION_NAMES)[number]
 const hasRulesForSubkeys = (rule: RecordRule): rule is RecordRules =>
   typeof rule === 'object' && !(rule instanceof RegExp)
 
-/** Picks the keys that the hosts' record may store, from a playbook or from sections that were read from a host. */
+/**
+ * Returns a copy of the cluster's settings that has only the keys that may be stored on the hosts.
+ * The input is either a playbook or settings that were read back from a host.
+ */
 export function pickClusterSections(source: Playbook | ClusterSections): ClusterSections {
   return pickKeysAllowedByRules(source, RECORD_RULES)
 }
@@ -28,7 +34,10 @@ function pickKeysAllowedByRules(source: object, rules: RecordRules): Section {
   return picked
 }
 
-/** Returns a playbook with the recorded values of the keys that a repair follows. The result has yet to be validated. */
+/**
+ * Returns a copy of the playbook in which edited settings are reverted to the values that were last applied, for use in a repair.
+ * `RECORD_RULES` says which settings are reverted. The caller must validate the result.
+ */
 export function withRecordedValues(playbook: Playbook, recorded: ClusterSections): Playbook {
   return revertToLastApplied(RECORD_RULES, playbook, recorded) as Playbook
 }
@@ -71,7 +80,10 @@ export function withMembersOf(other: ClusterSections, sections: ClusterSections)
   return { ...sections, ...Object.fromEntries(names.map(name => [name, merge(name)])) }
 }
 
-/** Replaces a host with its successors in every member list. Their entries and their order come from the playbook. */
+/**
+ * Replaces a host with its replacement hosts in every list of hosts, such as `managers` and `replicas`.
+ * The new list entries and their order are taken from the playbook (`declared`).
+ */
 export function withMemberReplaced(
   sections: ClusterSections,
   host: HostName,

@@ -1,10 +1,10 @@
-/** The conditions that the rows of remedies.ts test on a diagnosis. */
+/** Predicates on the cluster's state, which `runbook status` uses to decide what advice to give. */
 import type { Diagnosis } from './diagnosis.ts'
 import type { GroupName } from './groups.ts'
 import { type Group, type Move, nextMove, listWanted, listListed, type GroupMember } from './nextMove.ts'
 import { isRegistryYetToBeInstalled } from './registry.ts'
 
-/** Returns a condition that holds if the group's next move is one of `moves`. */
+/** Returns a predicate that is true if the next repair action for a group, such as the managers, is one of `moves`. */
 export const onMove =
   (name: GroupName, ...moves: readonly Move[]) =>
   (d: Diagnosis): boolean =>
@@ -14,13 +14,16 @@ export const lacksQuorum = (d: Diagnosis, name: GroupName): boolean => d.groups[
 export const mustRebuildSwarm = onMove('managers', 'rebuild')
 export const hasSilentVoter = ({ groups }: Diagnosis): boolean =>
   [groups.managers, groups.replicas].flatMap(listListed).some(({ state }) => state === 'silent')
-/** True if logins fail because all balancers in front of DTR are silent. */
+/** True if DTR logins fail and every load balancer is unreachable. */
 export const isDtrCutOff = ({ dtr, groups: { balancers } }: Diagnosis): boolean =>
   dtr === 'no-login' &&
   balancers.members.length > 0 &&
   balancers.members.every(({ state }) => state === 'silent')
 
-/** True if members of a pool need to be set up, and doing so would not roll an unapplied edit out to running members. */
+/**
+ * True if some load balancers or registry hosts need to be started or set up, and a repair is allowed to do that.
+ * A repair is not allowed if it would push an unapplied playbook edit to the hosts that are still running.
+ */
 export function canPoolBeMended(d: Diagnosis, name: 'balancers' | 'registry'): boolean {
   const wouldSpreadEdit =
     d.isEditEntangled && listWanted(d.groups[name], 'up', 'faulty', 'outdated').length > 0
@@ -32,8 +35,8 @@ export const needsPerson = ({ data }: Diagnosis): boolean => data.is === 'lost' 
 export const isVolumeUnseen = ({ data }: Diagnosis): boolean =>
   data.is === 'lost' && data.part === 'volume' && !!data.isUnseen
 /**
- * True if the volume's node is unreachable and was removed from the swarm, so the volume cannot come back.
- * A host that refuses the SSH login is still alive, and does not count.
+ * True if a volume is on a node that is unreachable and has been removed from the swarm, so that the volume cannot come back.
+ * False if a host merely refuses the SSH login, since that host is still alive.
  */
 export const isVolumeGivenUp = (d: Diagnosis): boolean =>
   isVolumeUnseen(d) && d.areSilentHomesUnlisted && d.loginHelp === undefined
@@ -59,14 +62,14 @@ export const isAllHealthy = (d: Diagnosis): boolean =>
   listProductStates(d).every(state => state === 'unused' || state === 'healthy') &&
   d.silent.length === 0 &&
   d.data.is === 'intact'
-/** Lists the silent hosts whose replica DTR has dropped. */
+/** Lists the unreachable hosts whose replica is no longer a member of the DTR cluster. */
 export const listHostsDroppedByDtr = ({ groups }: Diagnosis) =>
   groups.replicas.members.flatMap(({ host, isListed, state }) =>
     !isListed && state === 'silent' ? host : [],
   )
 /**
- * True if a replica must join while a dropped replica's host is unreachable.
- * `converge` joins replicas one by one, and would wait for that host.
+ * True if a new DTR replica needs to join while the host of a removed replica is unreachable.
+ * A normal repair joins replicas one at a time, so it would get stuck waiting for the unreachable host.
  */
 export const mustJoinBesideDroppedReplica = (d: Diagnosis): boolean =>
   onMove('replicas', 'join')(d) && listHostsDroppedByDtr(d).length > 0
@@ -75,7 +78,10 @@ export const listHostsDroppedOnlyByDtr = (d: Diagnosis) =>
 export const listHostsToBringBack = (d: Diagnosis) =>
   d.silent.filter(host => ![...d.unlisted, ...listHostsDroppedByDtr(d)].includes(host))
 
-/** True if a product seems to be missing, while a host that may have it does not answer. */
+/**
+ * True if the swarm or DTR has no visible quorum, and one of its hosts is unreachable.
+ * The swarm or DTR may then look as if it were not installed, although it still exists on the unreachable host.
+ */
 export const maySilentHostHaveCluster = (d: Diagnosis): boolean =>
   (d.groups.managers.quorum !== 'held' && hasSilent(d, 'managers')) ||
   (lacksQuorum(d, 'replicas') && listListed(d.groups.replicas).some(({ state }) => state === 'silent'))

@@ -1,6 +1,6 @@
 /**
- * Checks the record of what was applied against the healthy hosts.
- * An earlier runbook version or a person may have changed them since.
+ * The hosts store the settings that runbook last applied. This file checks whether the healthy hosts really run with those
+ * settings, because a person or an older runbook version may have changed the hosts since.
  */
 import { getClusterSectionName, getClusterSpec } from '../compile/clusterSpec.ts'
 import { listeningFact } from '../os/facts.ts'
@@ -26,13 +26,19 @@ import { diagnoseHost } from './hosts.ts'
 import { listCustomServices } from '../products/customServices/declared.ts'
 import { healthQuery } from '../products/customServices/facts.ts'
 
-/** A value that a topology gives a member, and that can be read without a secret. */
+/**
+ * One expected setting of one host, such as its Docker version or DTR's port.
+ * Only settings that can be read without a secret qualify.
+ */
 interface Setting {
   readonly name: string
-  /** The playbook's key or section that gives the value. */
+  /** The playbook key or section from which the expected value comes, such as 'docker.version'. */
   readonly key: string
   readonly valueCheck: Check
-  /** Passes while the member is healthy. Absent if damage or a repair also makes `valueCheck` fail. */
+  /**
+   * A check that passes while the service on the host is healthy, so that a wrong value must be due to a different configuration.
+   * Undefined for settings that can also be wrong because the host is damaged or is being repaired.
+   */
   readonly healthCheck?: Check
   /** True if the setting stays on a host after it leaves the cluster, so that it is no proof of membership. */
   readonly staysAfterHostLeaves?: true
@@ -160,8 +166,8 @@ function findOldVirtualIp(lastApplied: Topology, playbook: Topology) {
 }
 
 /**
- * Lists the balancers that can confirm the old virtual IP. No fact reports the network interface,
- * so none can if the playbook changed it.
+ * Lists the load balancers that can confirm that the previously applied virtual IP is still in use.
+ * Returns an empty list if the playbook has changed the IP's network interface, because no query reports the interface.
  */
 function listWitnessesOfOldVirtualIp(lastApplied: Topology, playbook: Topology): readonly HostName[] {
   const oldVirtualIp = findOldVirtualIp(lastApplied, playbook)
@@ -189,10 +195,10 @@ function isWrongOnHealthyMember({ valueCheck, healthCheck }: Setting, facts: Fac
   return contradictsExpectedJson(expectedAnswer, facts.get(factKey(valueCheck)))
 }
 
-/** Lists the playbook keys of the versions and ports that differ on a healthy member. */
+/** Lists the playbook keys, such as 'dtr.version', for which a healthy host has a different version or port than expected. */
 export function listViolatedKeys(topology: Topology, facts: Facts): readonly string[] {
   const violated = listSettings(topology).filter(setting => isWrongOnHealthyMember(setting, facts))
-  // A manual label change or drain is drift that a repair reverts, so it is not listed.
+  // Ignore node labels and availability. If someone has changed a label or drained a node by hand, a repair simply reverts that.
   return [...new Set(violated.map(({ key }) => key))].filter(key => key !== 'swarm.nodes')
 }
 
@@ -202,8 +208,9 @@ export interface Contradiction {
 }
 
 /**
- * Lists the signs that a candidate is not what runs: a healthy member lacks one of its settings, or has the alternative's instead.
- * Settings in which the two agree are not looked at, since the choice makes no difference there.
+ * Helps to decide which of two configurations the cluster runs, such as the last applied one and the current playbook. Lists the
+ * evidence against `candidate`: each healthy host that lacks a setting of `candidate`, or has a setting of `alternative` instead.
+ * Settings that are equal in both configurations are skipped, since the choice makes no difference to them.
  */
 export function listEvidenceAgainstTopology(
   candidate: Topology,
@@ -226,7 +233,11 @@ export function listEvidenceAgainstTopology(
   ].map(({ key, name, valueCheck }) => ({ key, why: `${valueCheck.host} contradicts it in ${name}` }))
 }
 
-/** Objects to the recorded topology if the playbook changed its virtual IP and no balancer is seen to have the old one. */
+/**
+ * The playbook's virtual IP for the load balancers may differ from the IP in the configuration that the hosts have
+ * stored. In that case, returns a reason to distrust the stored configuration, unless some load balancer confirms
+ * that it still has the old IP.
+ */
 export function listDoubtsThatOldVirtualIpIsInUse(
   lastApplied: Topology,
   playbook: Topology,
@@ -242,7 +253,7 @@ export function listDoubtsThatOldVirtualIpIsInUse(
   return [{ key: 'loadBalancer.address', why: 'no balancer is seen to have its shared address' }]
 }
 
-/** Lists the queries that answer null if a host lacks its registry or its balancer. */
+/** Lists the queries that check whether the registry and the load balancer are installed on a host. A null result means no. */
 export function listInstallationQueries({ registry, loadBalancer }: Topology, host: HostName) {
   const queries: FactRef[] = []
   if (registry?.hosts.includes(host)) queries.push(registryMemberQuery(registry, host))

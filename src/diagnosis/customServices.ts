@@ -29,7 +29,10 @@ import { listWanted } from './nextMove.ts'
 
 type ServiceWithoutQuorum = Diagnosis['servicesWithoutQuorum'][number]
 
-/** The state of a declared service. 'absent': no host that answers has it. */
+/**
+ * The health of a service that the playbook declares under `services:`. 'absent' means that it is not installed on
+ * any reachable host.
+ */
 export interface CustomServiceState extends Margin {
   readonly is: 'absent' | 'healthy' | 'degraded' | 'lost' | 'unknown'
 }
@@ -68,7 +71,8 @@ function listVotersNotInPlaybook(service: CustomService, membership: Membership)
   return stillListedByService.map(({ word, host, running, isRunning }): Voter => {
     const listed = buildListedCheck(service, healthyMember, [word])
     if (running) return { name: host ?? word, member: listed, up: running }
-    // A plan cannot query a machine outside the playbook. It counts as up if it was seen running, and as unknown otherwise.
+    // This member's machine is not in the playbook, so the plan cannot query it.
+    // Count the member as up if it was seen running earlier, and as unknown otherwise.
     const never = { ...listed, is: { isListed: false } }
     return { name: word, member: listed, ...(isRunning ? { up: listed } : { up: never, untold: listed }) }
   })
@@ -93,8 +97,9 @@ export function listLeaders(service: CustomService, facts: Facts): readonly stri
 }
 
 /**
- * True if non-leaders serve the test client, so that every member is expected to.
- * Some clients work only on the leader, and a client that works nowhere may depend on a later step.
+ * True if the playbook's `client.read` test passes on a member that is not the leader. Only then do we expect the
+ * test to pass on every member: some clients work only against the leader, and a test that fails everywhere may
+ * depend on a step that has not run yet.
  */
 export function doFollowersServeClients(service: CustomService, facts: Facts): boolean {
   const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
@@ -105,7 +110,10 @@ export function doFollowersServeClients(service: CustomService, facts: Facts): b
   return servingNonLeaders.length > possibleLeadersAmongThem
 }
 
-/** True if the service has no command that reveals its members' roles, so that only an unknown leader may serve the client. */
+/**
+ * True if the service has several members, but the playbook defines neither a `leader` nor an `identity` command for it.
+ * The service may then have a leader that we cannot detect, and that leader may be the only member that serves clients.
+ */
 export function mayHaveUndetectableLeader(service: CustomService): boolean {
   return service.members.length > 1 && !hasCommand(service, 'leader') && !hasCommand(service, 'identity')
 }
@@ -128,7 +136,7 @@ export function diagnoseColdStart(service: CustomService, facts: Facts): 'no' | 
   return silent.length > 0 ? 'awaitsAnswers' : 'due'
 }
 
-/** True if too few members run, and others only have to be started. */
+/** True if fewer members are running than the quorum needs, and some other members are installed but stopped. */
 export function awaitsStoppedMembers(service: CustomService, facts: Facts): boolean {
   const installed = service.members.flatMap(member => lookUpAnswer(healthQuery(service, member), facts) ?? [])
   const running = installed.filter(({ unit }) => unit === 'running')
@@ -140,8 +148,8 @@ function isMemberEmpty(service: CustomService, member: ServiceMember, facts: Fac
 }
 
 /**
- * True if one member is not installed, as on a new disk, and all others are empty,
- * as after a repair that stopped before restoring their data.
+ * True if no member of the service has any data, and at least one member is not even installed, as after a disk replacement.
+ * A repair leaves this state behind if it is interrupted before it has restored the data.
  */
 export function isLeftWithEmptyMembers(service: CustomService, facts: Facts): boolean {
   return (
@@ -169,10 +177,10 @@ export function explainRunningMemberOfOtherCluster(service: CustomService, facts
   return isAnyRunning ? explainDisagreement(agreement) : undefined
 }
 
-/** Lists the hosts of the members that are seen to lack their unit or their data. */
+/** Lists the hosts on which the service's systemd unit or its data is known to be missing. */
 function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): readonly HostName[] {
-  // Empty `identity` output means "no data" only if an id is expected: one was saved earlier,
-  // or the saved id may have been lost with a disk.
+  // The playbook's `identity` command prints the cluster's id. Empty output proves that the data is gone only if we expect an id.
+  // We do if an id was saved earlier, or if the saved id may have been lost together with a disk.
   const isIdExpected =
     compareClusters(service, facts).notedId !== undefined || isLeftWithEmptyMembers(service, facts)
   const emptyMembers = service.members.filter(member => {
@@ -184,7 +192,10 @@ function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): reado
   return emptyMembers.map(({ host }) => host)
 }
 
-/** Explains why a service lacks its data, in words that follow its name. An unreachable host is assumed to have the data. */
+/**
+ * Explains why a service's data is missing, as a phrase that follows the service's name, such as 'has no data on db1'.
+ * Returns undefined if the data is not missing. An unreachable host is assumed to have its data.
+ */
 export function explainMissingServiceData(service: CustomService, facts: Facts): string | undefined {
   const { members, needed, outsiders = [] } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
@@ -243,14 +254,14 @@ export function adviseOnSplitService({ topology, facts }: RecoveryContext): stri
   return split && adviseOnSplitOrReplacedCluster(split, compareClusters(split, facts))
 }
 
-/** True if a service counts on a member that has left the playbook, and is not known to run. */
+/** True if a service, such as etcd, still lists a member that was removed from the playbook and is not known to be running. */
 export function hasDeadFormerMember({ topology, facts }: RecoveryContext): boolean {
   const services = listCustomServices(topology).filter(service => hasCommand(service, 'members.remove'))
   const former = services.flatMap(service => diagnoseMembership(service, facts)?.former ?? [])
   return former.some(({ isRunning }) => !isRunning)
 }
 
-/** True if all members of a service are healthy, and none serves a client. */
+/** True if a service reports all its members as healthy, but the playbook's `client.read` test fails on every member. */
 export function isClientLockedOut({ topology, facts }: RecoveryContext): boolean {
   return listCustomServices(topology).some(service => {
     const replies = listCommandResultQueries(service, 'client.read').flatMap(

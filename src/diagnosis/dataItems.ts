@@ -28,35 +28,39 @@ import { chooseRestore } from './chooseRestore.ts'
 
 /** Data that is missing on the hosts. Only a backup can show whether it was lost or has not been created yet. */
 export interface MissingData {
-  /** Its name in backup sets and in `status`. */
+  /** The name of the data in backups and in the output of `runbook status`, such as 'volume shop_orders'. */
   readonly part: string
   readonly path: readonly (string | number)[]
   readonly code: typeof DATA_LOST | 'RB1427'
   /** The sign of the loss, such as 'volume shop_orders is gone from w1'. */
   readonly symptom: string
-  /** True if a backup probably has this data. Plans are then refused while the backup store is unreadable. */
+  /**
+   * True if a backup probably contains this data.
+   * In that case, runbook refuses to change the hosts until it can read the backup store.
+   */
   readonly needsStore: boolean
   /** Absent for a service. */
   readonly volume?: Volume
-  /** True if it can be restored without the rest of the cluster. */
+  /** True if this volume can be restored by itself, without a restore of the whole cluster. */
   readonly canComeAlone?: boolean
-  /** True if it lies on a silent host, which may still have it. */
+  /** True if the data is on an unreachable host, so it may still exist. */
   readonly isUnseen?: true
-  /** Advice on the hosts whose data is newer than any backup set. */
+  /** A message that tells the user which hosts may still have data that is newer than any backup. */
   readonly survivors?: string
 }
 
-/** The restore that brings some data back. */
+/** Describes one restore: which backup to read, and which data to take from it. */
 interface RestoreOption<Backup> {
   readonly source: Backup
   readonly wanted: WantedData
-  /** The volumes, if they are restored alone. */
+  /** The names of the volumes to restore. Undefined for a restore of the whole cluster. */
   readonly volumes?: readonly string[]
 }
 
 /**
- * Lists the missing data whose loss the playbook does not accept: volumes, then services.
- * @param silentHosts the hosts that did not answer, or were declared lost. A host that was only left out is not among them.
+ * Lists the volumes, and then the services, whose data is missing. Losses that the playbook lists under `accept:` are skipped.
+ * @param silentHosts the hosts that are unreachable or that the user has declared lost. This does not include hosts that were
+ *   merely excluded from the plan.
  */
 export function listMissingData(
   topology: Topology,
@@ -96,8 +100,8 @@ export function listMissingData(
 }
 
 /**
- * If the cluster was restored from an older backup although a newer sound one exists, the user chose it on purpose.
- * It then counts as the named backup for further restores, until the next backup is made.
+ * If the cluster was restored from an older backup although a newer good backup exists, the user must have chosen it on purpose.
+ * This flags the older backup as the user's choice, so that further restores use it too, until the next backup is made.
  */
 function withRestoredSetNamed<Backup extends ListedBackup>(
   topology: Topology,
@@ -114,8 +118,8 @@ function withRestoredSetNamed<Backup extends ListedBackup>(
 }
 
 /**
- * Pairs each missing item that a backup has with its restore.
- * The first is the restore to run next, and may cover other items too.
+ * For each missing volume or service that exists in some backup, works out the restore that would bring it back.
+ * The first entry of the result is the restore to run next. That restore may bring back other missing data as well.
  */
 export function chooseRestoreOptions<Backup extends ListedBackup>(
   { topology, facts, lost: silentHosts }: RecoveryContext,
@@ -143,7 +147,8 @@ export function chooseRestoreOptions<Backup extends ListedBackup>(
     // A restore reads a single backup, so volumes whose newest data is in different backups are restored one by one.
     const haveSeveralBackups = new Set(alone.map(({ source }) => source)).size > 1
     const single = haveSeveralBackups && alone.find(({ canComeAlone }) => canComeAlone)
-    // A full restore also brings back a wiped node or a removed stack, but may have to wait for an unreachable host.
+    // A restore of the whole cluster would also bring back a wiped node or a removed stack, but it may have to wait for every
+    // unreachable host. So restore just the volumes if a host is unreachable, or if nothing else is missing.
     const isAlone = silentHosts.length > 0 || all.every(({ canComeAlone }) => canComeAlone)
     const next = single ? [single] : restoreTogether(all, isAlone)
     return [...next, ...alone.filter(({ part }) => !next.some(one => one.part === part))]
@@ -155,7 +160,8 @@ export function chooseRestoreOptions<Backup extends ListedBackup>(
   }
   const lostVolumes = missing.filter(({ volume, isUnseen }) => volume && !isUnseen)
   const unseenVolumes = missing.filter(({ isUnseen }) => isUnseen)
-  // An unreachable host may come back. Do not suggest giving it up for a backup that `repair` would refuse to restore.
+  // A volume on an unreachable host may come back with that host. So suggest abandoning the host and restoring the volume only if
+  // there is a backup that `runbook repair` would actually agree to restore.
   const isUsable = ({ source, wanted }: RestoreOption<Backup>) =>
     explainDamage(source, wanted) === undefined && !mustBeNamed(source)
   return [

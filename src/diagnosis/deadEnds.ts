@@ -30,7 +30,10 @@ export function listQueriesToExplainFailedDtrCheck(hosts: readonly HostName[]): 
   ])
 }
 
-/** Returns the ids of the replicas that have containers on the hosts; undefined if a host cannot tell, or DTR's installer is at work. */
+/**
+ * Returns the ids of the DTR replicas that have containers on the given hosts.
+ * Returns undefined if a host did not answer, or if DTR's installer is still running on a host.
+ */
 function listInstalledReplicaIds(hosts: readonly HostName[], facts: Facts): readonly string[] | undefined {
   const answers = hosts.map(host => lookUpAnswer(dtrReplicaQuery({ host }), facts))
   const isInstalling = hosts.some(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.running)
@@ -55,7 +58,8 @@ export function explainWhyDtrMembersCheckCannotPass(
   const ghostId = expectsAllMembersUp && memberIds.find(id => !installedIds.includes(id))
   if (ghostId)
     return `DTR lists replica ${ghostId}, which has no containers on any host of this plan; ${HELP}`
-  // A replica that has just joined is listed only with its first health report.
+  // DTR lists a new replica only after that replica has sent its first health report.
+  // So a replica that has containers on this host may still be joining, and must not be reported as removed.
   const maybeJoiningIds = listInstalledReplicaIds([host], facts) ?? []
   const removedId = listMemberIds(expectedStatus).find(id => ![...memberIds, ...maybeJoiningIds].includes(id))
   return removedId && `DTR has gone on without replica ${removedId}, which has to join it again; ${HELP}`

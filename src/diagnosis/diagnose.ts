@@ -45,8 +45,8 @@ import { listFailingMembers } from './failingMembers.ts'
 import { listShareFaults } from './lostShare.ts'
 
 /**
- * The parts of a diagnosis that need more than the hosts' facts: the plan of `apply`, the backup store,
- * the record and the connections.
+ * The fields of a diagnosis that the caller must supply, because they cannot be computed from the hosts' query results.
+ * They depend on the plan of `runbook apply`, the backup store, the stored cluster description or the SSH connections.
  */
 interface ExternalState extends Pick<
   Diagnosis,
@@ -81,7 +81,8 @@ export function diagnose(
   const { nodes, halted } = diagnoseSwarm(topology, facts)
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { diagnosis: ofDtr, membership } = assessDtr(context) ?? {}
-  // A rebuilt swarm shows its former managers as workers until they are removed.
+  // After a swarm is rebuilt from one manager, `docker node ls` shows the old managers as workers until they are removed.
+  // Treat these old managers as no longer listed.
   const isUnlisted = (host: HostName): boolean =>
     isMissingFromNodeList(nodes, host) ||
     (managers.includes(host) &&
@@ -140,7 +141,8 @@ export function diagnose(
     hasDeadFormerMember: hasDeadFormerMember(context),
     unlistedMembers: {
       nodes: listDeadUnlistedNodes(topology, facts),
-      // While an edit is unapplied, only a repair can remove replicas. It never removes a healthy one, so those are left out.
+      // While the playbook has unapplied edits, replicas can be removed only by `runbook repair`.
+      // That command never removes a healthy replica, so do not list healthy replicas in that case.
       replicas: (membership?.members ?? [])
         .filter(({ state }) => state !== 'healthy' || !externalState.edit)
         .map(({ id }) => id)
@@ -152,8 +154,8 @@ export function diagnose(
 }
 
 /**
- * A host that has yet to join may lack the storage folder only because it is not set up yet.
- * That does not explain a failing NFS export.
+ * True if the registry's shared storage is down. On a host that has not joined the registry yet, the storage folder may be
+ * missing simply because the host is not set up. A failure to mount an NFS export cannot be explained in that way.
  */
 function isSharedStorageDown(context: RecoveryContext, { replicas, registry }: Groups): boolean {
   const newcomers = [
@@ -167,8 +169,8 @@ function isSharedStorageDown(context: RecoveryContext, { replicas, registry }: G
 }
 
 /**
- * True if DTR's storage has failed and no backup can fill its replacement.
- * The advice about an unreachable host would otherwise hide that failure.
+ * True if DTR's storage has failed, there is no backup to restore into the new storage, and a host is unreachable as well.
+ * Without this check, `runbook status` would give advice on the unreachable host and not mention the storage.
  */
 function mustAwaitLostStorage({ topology, facts, lost }: RecoveryContext, { data }: ExternalState): boolean {
   if (!topology.dtr || lost.length === 0 || data.is !== 'intact' || isAccepted(topology, 'RB0858'))
@@ -194,7 +196,8 @@ function findStrandedVolume(volumes: ReturnType<typeof locateVolumes>): Diagnosi
 function diagnoseDtr(context: RecoveryContext): Diagnosis['dtr'] {
   const { topology, facts } = context
   const verdict = assessDtr(context)?.diagnosis.verdict ?? 'unused'
-  // If a replica is unhealthy too, 'no-login' stands, since the replica's repair cannot be planned without a login.
+  // Report 'noBalancer' only if every replica is healthy. An unhealthy replica needs a repair, and planning that repair requires
+  // a working DTR login, so the failing login remains the problem to report.
   const lacksOnlyBalancer =
     findBalancersToStart(topology, facts).length > 0 &&
     topology.dtr?.replicas.every(replica => checkHolds(buildPingHealthyCheck(replica), facts)) === true

@@ -15,7 +15,10 @@ import type { ShareFault } from './lostShare.ts'
 export type DataState =
   /** Nothing is missing that a backup has, or the playbook accepts the loss. */
   | { readonly is: 'intact' }
-  /** Could not tell: data may be missing, and the backup store cannot be read, or may lack the restic repository's sets. */
+  /**
+   * Data may be missing, but we cannot tell. Either the backup store is unreadable, or (`mayBeInRepository`) the backups may
+   * exist only in the restic repository and have not been fetched from there.
+   */
   | { readonly is: 'unknown'; readonly mayBeInRepository?: true }
   | {
       readonly is: 'lost'
@@ -24,13 +27,18 @@ export type DataState =
       readonly recipe?: RecipeName
       /** True if the storage or volume could not be inspected, and so may still have the data. */
       readonly isUnseen?: true
-      /** The failed storage. The restore fills its replacement. */
+      /**
+       * The location of the registry's old storage, if that storage has failed. The restore writes the images to the new storage.
+       */
       readonly lostStorage?: string
       /** Advice on the hosts that may still have the data. */
       readonly survivors?: string
-      /** Set if the advised backup has failed its test restore: the reason why. */
+      /** If the recommended backup has failed a test restore, this is the reason for the failure. */
       readonly failedTrial?: string
-      /** The backup that has the data, or else a manual task that comes first, with its code for `runbook explain`. */
+      /**
+       * How to get the data back. This is either the backup to restore, or a task that the user must do by hand first.
+       * A task comes with an error code to look up with `runbook explain`.
+       */
       readonly wayBack:
         | { readonly set: string; readonly volumes?: readonly string[] }
         | { readonly explain: string; readonly help: string }
@@ -40,14 +48,20 @@ export type DataState =
 export interface Diagnosis {
   /** Hosts that do not answer or were declared lost. */
   readonly silent: readonly HostName[]
-  /** The silent hosts that the swarm does not list, so that they cannot simply come back. */
+  /**
+   * The unreachable hosts that are no longer in the swarm's node list.
+   * They will not rejoin by themselves if they are switched on again.
+   */
   readonly unlisted: readonly HostName[]
-  /** True if backed-up volumes lie on silent hosts, and the swarm lists none of these hosts. */
+  /** True if some backed-up volumes are on unreachable hosts, and none of these hosts is in the swarm's node list any more. */
   readonly areSilentHomesUnlisted: boolean
   readonly groups: Groups
-  /** The members whose machines the playbook no longer has. */
+  /** The managers and DTR replicas that are still cluster members, although their hosts were removed from the playbook. */
   readonly replaced: Members
-  /** The machines that have a successor in the playbook, and are not given up yet. `--give-up` takes the label. */
+  /**
+   * The machines that the playbook replaces with new hosts, and that the user has not declared lost yet.
+   * `label` is the value to pass to `--give-up` to declare the machine lost.
+   */
   readonly successions?: readonly {
     readonly machine: ReplacedMachine
     readonly label: string
@@ -59,14 +73,14 @@ export interface Diagnosis {
     readonly label: string
     readonly units: readonly string[]
   }[]
-  /** The machines that were given up, and that are on again but refuse the login. */
+  /** The machines that were declared lost, and that are now running again but refuse runbook's SSH login. */
   readonly refusingMachines?: readonly string[]
-  /** The hosts and replaced machines whose only role is that of a load balancer. */
+  /** The hosts that hold no data because they are only load balancers. This includes old machines that the playbook replaces. */
   readonly hostsWithoutData?: readonly string[]
   /** The names that clients resolve to the balancers' own addresses. Empty if the balancers share an address. */
   readonly balancerDnsNames?: readonly string[]
   readonly areAllSilent: boolean
-  /** Advice for a silent host that runs, and refuses only runbook's login. */
+  /** A message on how to fix the SSH login, if a host is running but refuses runbook's login. */
   readonly loginHelp: string | undefined
   readonly fullDisks: readonly HostName[]
   /** The disks that are low on space, the fullest first. */
@@ -82,7 +96,7 @@ export interface Diagnosis {
   readonly isAsleep: boolean
   readonly enginesToStart: readonly HostName[]
   readonly swarm: ProductHealth['state'] | 'unused'
-  /** The nodes whose swarm state is in error. */
+  /** The nodes on which Docker reports the swarm state 'error'. */
   readonly nodesInError: readonly HostName[]
   readonly closedNodes: readonly ClosedNode[]
   readonly areNodesReconnecting: boolean
@@ -90,7 +104,7 @@ export interface Diagnosis {
   readonly isUcpUnrepaired: boolean
   /** For each manager with stopped containers of UCP, the command that starts them. */
   readonly ucpStarts: readonly string[]
-  /** 'noBalancer': the replicas work, and logins fail only because their balancer is stopped. */
+  /** DTR's health. 'noBalancer' means that all replicas are healthy, but logins fail because the load balancer is stopped. */
   readonly dtr: 'unused' | Verdict | 'noBalancer'
   readonly hasStrayReplica: boolean
   /** True if the playbook lists an even number of managers or of replicas. */
@@ -99,28 +113,38 @@ export interface Diagnosis {
   /** True if a host of the registry cannot read the storage at this moment. */
   readonly isStorageAway: boolean
   readonly isStorageFull: boolean
-  /** The members that use, or have used, their local disk instead of the shared storage. */
+  /** The registry hosts that store images on their local disk instead of the shared storage, or did so earlier. */
   readonly shareFaults?: readonly ShareFault[]
   /** The hosts whose members pass their health checks but fail client requests. */
   readonly hostsFailingClients?: readonly HostName[]
-  /** The declared services that are not known to have their quorum, each with the user's own procedure for that. */
+  /**
+   * The services under `services:` that have lost their quorum, or cannot have a quorum without the unreachable hosts.
+   * `whenLost` is the text in which the playbook's author describes what to do in that case.
+   */
   readonly servicesWithoutQuorum: readonly {
     readonly name: string
     readonly whenLost?: string
     readonly canBootstrap: boolean
     readonly isBackedUp: boolean
   }[]
-  /** A member of a declared service that runs and is not healthy, while the service has its quorum. */
+  /**
+   * A running but unhealthy member of a service under `services:`. Only set while the service as a whole still has its quorum.
+   */
   readonly sickMember: { readonly name: string; readonly host: HostName; readonly unit: string } | undefined
-  /** Advice on a declared service whose members belong to several clusters. */
+  /** A message on what to do if the members of a service under `services:` have split into several clusters. */
   readonly splitAdvice: string | undefined
-  /** True if a declared service counts on a member that has left the playbook, and is not known to run. */
+  /**
+   * True if a service under `services:` still lists a member that was removed from the playbook and is not known to be running.
+   */
   readonly hasDeadFormerMember: boolean
-  /** The dead swarm nodes and the DTR replicas that the baseline does not list, in the form that `absent` takes. */
+  /**
+   * The dead swarm nodes and the DTR replicas that are still in the cluster, but are not part of its expected configuration.
+   * The user can copy this object into the playbook's `absent` section to have them removed.
+   */
   readonly unlistedMembers: { readonly nodes: readonly string[]; readonly replicas: readonly string[] }
-  /** True if a declared service is healthy, and serves no client. */
+  /** True if a service under `services:` reports itself healthy, but the playbook's client test fails on every member. */
   readonly isClientLockedOut: boolean
-  /** The stacks whose tasks all run, and whose client fails. */
+  /** The stacks whose containers are all running, but which fail the client test that the playbook defines for them. */
   readonly stacksFailingClients?: readonly string[]
   /** The commands, such as database migrations, that must run again after a restore. */
   readonly dueCommands?: readonly { readonly service: string; readonly command: string }[]
@@ -130,18 +154,28 @@ export interface Diagnosis {
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
   readonly isVolumeLost: boolean
   /**
-   * The volumes without a backup whose node is unreachable or has left the playbook, and whose services are pinned to that node.
+   * The volumes that have no backup, and whose node is unreachable or was removed from the playbook.
+   * A volume is listed only if a placement constraint ties its services to that node.
    */
   readonly volumesLostWithNode?: readonly { readonly name: string; readonly host: HostName }[]
-  /** True if the stacks have volumes and a node is wiped. Only a swarm with a leader can tell which node had the volumes. */
+  /**
+   * True if the stacks use volumes and some node has been wiped, so that a volume may have been lost with it.
+   * We cannot know for sure until the swarm has a leader and can report which node had the volumes.
+   */
   readonly mayVolumeBeLost: boolean
-  /** Advice on a node that has come back with its old copy of a volume that has since been restored elsewhere. */
+  /**
+   * A message for this situation: a volume was restored to another node while its own node was down, and that node is now back
+   * with its old copy of the volume.
+   */
   readonly formerCopyAdvice: string | undefined
   /** Advice on a volume that was recreated without a restore, although a backup has its data. */
   readonly unrestoredAdvice?: string | undefined
   /** True if a database was restored, but its service did not show the restored data afterwards. */
   readonly doesRestoredDatabaseLackData: boolean
-  /** 'required': `apply` is refused without a new backup. 'showsDataLoss': a new backup would be marked again. */
+  /**
+   * The state of the backups. 'required' means that `runbook apply` refuses to run until a new backup is made. 'showsDataLoss'
+   * means that the last backup found data missing, and that a new backup would find the same.
+   */
   readonly backup:
     | 'unused'
     | 'fresh'
@@ -151,18 +185,18 @@ export interface Diagnosis {
     | 'badRepository'
     | 'required'
     | 'unknown'
-  /** True if a service with a backed-up volume keeps data in an anonymous one. */
+  /** True if a service that has a backed-up volume also keeps data in an anonymous Docker volume, which is not backed up. */
   readonly hasHiddenData: boolean
-  /** True if the hosts differ from the baseline. */
+  /** True if the hosts differ from their expected configuration. Playbook edits that were never applied do not count. */
   readonly hasDrift: boolean
   /** True if fixing the drift removes a member from its group. */
   readonly mustRemoveMember?: boolean
   readonly edit?: Edit | undefined
   /**
-   * True if a custom step is pending on a healthy host.
-   * Custom steps are not recorded, so the cause may be an edit of the playbook or a manual change on the host.
+   * True if a user-defined step has work to do on a healthy host. The hosts do not store which user-defined steps were applied,
+   * so we cannot tell whether the user has edited the step or someone has changed the host by hand.
    */
   readonly mayStepsBeEdited?: boolean
-  /** True if a repair would roll a part of the unapplied edit out to healthy members. */
+  /** True if the playbook has edits that were never applied, and a repair would roll some of these edits out to healthy hosts. */
   readonly isEditEntangled?: boolean | undefined
 }

@@ -11,7 +11,7 @@ import { diagnoseSwarm } from './swarm.ts'
 import { getUcpVersion } from './ucpNodes.ts'
 import { findCopy } from './volumes.ts'
 
-/** Asks each host that the swarm does not list which managers it follows. */
+/** Lists the queries that ask a node for the ids of its managers, for each node that is not in this swarm's node list. */
 export function listDroppedNodeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   return diagnoseSwarm(topology, facts).foreign.flatMap(host => {
     const nodeId = getSwarmField(facts, host, 'nodeId')
@@ -19,13 +19,16 @@ export function listDroppedNodeQueries(topology: Topology, facts: Facts = new Ma
   })
 }
 
-/** Lists the hosts that a plan may clear of their swarm state and join again. */
+/** Lists the nodes that the swarm has removed, and whose local swarm state can safely be wiped so that they can join again. */
 export function listDroppedNodesToClear(topology: Topology, facts: Facts): readonly HostName[] {
   const { foreign } = diagnoseSwarm(topology, facts)
   return foreign.filter(host => explainWhyNodeIsNotCleared(topology, facts, host) === undefined)
 }
 
-/** Returns why clearing a host that the swarm does not list could lose something, or undefined if it cannot. */
+/**
+ * A node that the swarm has removed must have its local swarm state wiped before it can join again.
+ * Returns the reason why wiping this node is unsafe, or undefined if it is safe.
+ */
 export function explainWhyNodeIsNotCleared(
   topology: Topology,
   facts: Facts,

@@ -168,7 +168,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
   }
 }
 
-/** Returns whether UCP itself accepts the administrator's password, if a manager was asked. */
+/** Returns the result of logging in to UCP as the administrator ('ok' on success), or undefined if no manager was asked. */
 export function getUcpAnswerToAdminLogin({ ucp }: DtrTopology, facts: Facts): string | undefined {
   return ucp.managers
     .map(host => lookUpAnswer(ucpConfigQuery(ucp, host, 'scheduling_configuration'), facts)?.login)

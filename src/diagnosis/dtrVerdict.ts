@@ -30,7 +30,7 @@ export type Operation =
   | 'emergency-repair'
   | 'restore'
 
-/** The operations that are safe in each state of DTR's health, inferred from its manual. */
+/** For each health state of DTR, the operations that are safe to run in that state. This is inferred from DTR's documentation. */
 export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Operation[] } = {
   none: ['install', 'start', 'destroy', 'restore'],
   healthy: ['start', 'join', 'remove-healthy', 'destroy', 'reconfigure', 'backup', 'upgrade'],

@@ -58,7 +58,10 @@ export function listFailingMembers(topology: Topology, facts: Facts): readonly F
   })
 }
 
-/** True if the member passes its health check, and no balancer is known to keep clients from it. */
+/**
+ * True if client requests may reach the registry on this host: the registry passes its health check, and is not known to be
+ * excluded by the load balancer.
+ */
 export function mayGetClients(topology: Topology, facts: Facts, host: HostName): boolean {
   if (!passesHealthCheck(topology, facts, host)) return false
   const { loadBalancer: spec, dtr } = topology
@@ -72,7 +75,10 @@ export function mayGetClients(topology: Topology, facts: Facts, host: HostName):
   return entries.some(entry => entry.host === host && entry.mayGetClients)
 }
 
-/** True if failed pulls in the image sample may be a fault of the sampled member, not a loss of images. */
+/**
+ * To detect lost images, runbook test-pulls a few images through one registry host. Returns true if these pulls may fail because
+ * of a problem with a host, so that a failed pull does not prove that images are lost.
+ */
 export function isImageSampleMisleading(topology: Topology, facts: Facts): boolean {
   const [sample] = listImageSampleQueries(topology, facts)
   const isSampledMember = ({ host, action }: FailingMember) => host === sample?.host && action === 'pull'

@@ -1,9 +1,9 @@
 /**
- * Finds the members that a recovery has given up, on hosts whose engine is stopped. Docker would start them with their old
- * state, and together they could form a second swarm or a second DTR.
+ * Finds the managers and DTR replicas that were removed from the cluster during a recovery, on hosts where Docker is now stopped.
+ * Starting Docker there would start them with their old state, and together they could form a second swarm or a second DTR.
  *
- * Dropped replicas are recognized by their last writes: DTR must have written for a minute after they stopped. A minority
- * that is missed is started, but cannot form a majority.
+ * We recognize a removed replica by the time of its last database write. This works only if DTR kept writing for a minute after
+ * the replica stopped. If we overlook a minority of the replicas, they get started, but they are too few to form a quorum.
  */
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
@@ -46,7 +46,11 @@ interface PeerList {
   readonly peers: readonly HostName[]
 }
 
-/** Without a leader, the managers' own peer lists are compared, by the same rule as for running managers (peers.ts). */
+/**
+ * Works out which managers were removed from a swarm that has no leader to ask. Each manager keeps its own list of
+ * managers. If manager A still lists manager B, but B no longer lists A, then A was removed. peers.ts applies the
+ * same rule to running managers.
+ */
 function inferRemovedManagersFromPeerLists(topology: Topology, facts: Facts): readonly HostName[] {
   const managers = listClusterManagers(topology)
   const peerLists = managers.map(host => ({ host, peers: listLastKnownPeers(topology, facts, host) }))
@@ -71,7 +75,10 @@ export function listLastKnownPeers(topology: Topology, facts: Facts, host: HostN
   return peers.map(peer => namePeer(topology, facts, peer))
 }
 
-/** Returns the peer list on a stopped manager's disk, if that manager had removed all the managers that run now. */
+/**
+ * Looks for a stopped manager that had removed all the currently running managers from the swarm, and so has newer state than
+ * they do. Returns the list of managers that is saved on the stopped manager's disk, or undefined if there is no such manager.
+ */
 export function findNewerManagerListOnDisk(
   topology: Topology,
   facts: Facts,
@@ -109,15 +116,17 @@ export function listStoppedReplicasDroppedByDtr(
   const dropped = stoppedReplicas.filter(
     ({ id }) => !membership.members.some(member => member.id === id) && !isFromInterruptedJoin(id),
   )
-  // A single dropped replica cannot form a majority. If it has also left the playbook, it blocks no join, and may be started.
+  // A single removed replica is too few to form a second DTR.
+  // If the playbook no longer lists that replica either, it cannot get in the way of a join, so it is safe to start its host.
   const isHarmless =
     dropped.length + membership.leftovers.length === 1 && !dropped.some(({ id }) => findPlanned(id))
   return isHarmless ? [] : dropped
 }
 
 /**
- * Finds the hosts whose replica a recovery has given up. The record may be outdated, so this also requires a kept replica with
- * newer data. If no kept replica is left, the newest given-up one is spared, for a repair to start from.
+ * Finds the hosts whose DTR replica was dropped during a recovery. The hosts store a list of dropped replicas, but that list may
+ * be outdated. So a listed replica is returned only if a replica that was kept has newer data. If all kept replicas are gone, the
+ * dropped replica with the newest data is not returned, so that a repair can rebuild DTR from it.
  */
 export function findSupersededReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const recordedAsGivenUp = findRecord({ topology, facts })?.givenUp ?? []
@@ -137,8 +146,8 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
 const isClearlyOlder = (seconds: number, than: number) => seconds + LAST_WRITE_PRECISION_SECONDS < than
 
 /**
- * In a stopped cluster, finds the workers whose replicas have missed writes that a majority made.
- * They start last, since only that majority can tell, once it runs, whether DTR has dropped them.
+ * When the whole cluster is stopped, finds the workers whose DTR replica has older data than a majority of the replicas.
+ * DTR may have removed such a replica, and we can find that out only once the majority is running. So these workers start last.
  */
 export function listLaggingDtrWorkersToStartLast(topology: Topology, facts: Facts): readonly HostName[] {
   const { replicas = [] } = topology.dtr ?? {}
@@ -158,8 +167,10 @@ export function listLaggingDtrWorkersToStartLast(topology: Topology, facts: Fact
 }
 
 /**
- * DTR's database needs a majority to write. So if at least half of the replicas have missed writes, DTR has dropped them.
- * Fewer count as dropped only if the record says so, or if the swarm has removed their hosts, as a recovery does.
+ * Works out which stopped replicas DTR has removed, when DTR cannot list its members. DTR's database needs a
+ * majority to write. So if at least half of the replicas have missed writes, DTR must have removed them. A smaller
+ * number of outdated replicas needs further evidence: either the hosts' stored list of dropped replicas names them,
+ * or their hosts were removed from the swarm, as happens in a recovery.
  */
 function inferDroppedReplicas(
   { topology, dtr }: DtrTopology,
@@ -187,7 +198,8 @@ function inferDroppedReplicas(
     replica => lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? 0,
   )
   const removed = listOlder(onDisks).filter(wasRemoved)
-  // Managers are exempt: the swarm may need them even if their replicas were dropped.
+  // Skip hosts that are swarm managers.
+  // The swarm may need them to be started for its own quorum, even if DTR has removed their replicas.
   const superseded = findSupersededReplicaHosts(topology, facts).filter(host => !hasManagerState(facts, host))
   return stoppedReplicas.filter(replica => removed.includes(replica) || superseded.includes(replica.host))
 }

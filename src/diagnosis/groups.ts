@@ -1,4 +1,7 @@
-/** Decodes each product's facts into a group of members. `status`, the guards and `repair` read these groups. */
+/**
+ * Turns the hosts' query results into one uniform list of members and their states for each part of the cluster, such as the
+ * managers or the DTR replicas. `runbook status`, `runbook repair` and the safety checks on plans all use these lists.
+ */
 
 import type { Group, GroupMember } from './nextMove.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
@@ -12,7 +15,7 @@ import { readUcpMembers } from './ucpGroup.ts'
 
 export type GroupName = 'engines' | 'managers' | 'workers' | 'ucp' | 'replicas' | 'registry' | 'balancers'
 
-/** A group that the playbook does not have has no members. */
+/** There is an entry for every group. If the playbook does not use a group, such as DTR's replicas, its member list is empty. */
 export type Groups = { readonly [name in GroupName]: Group }
 
 export function readGroups(context: RecoveryContext): Groups {
@@ -31,7 +34,7 @@ export function readGroups(context: RecoveryContext): Groups {
   return { ...groups, balancers: readBalancers(context, newcomers) }
 }
 
-/** Lists the hosts that answer, and whose member has yet to join. */
+/** Lists the reachable hosts that should be members of the group but have not joined it yet. */
 export function listNewcomers({ members }: Pick<Group, 'members'>): readonly HostName[] {
   const isNew = ({ isListed, state }: GroupMember) => !isListed && state !== 'silent' && state !== 'outdated'
   return members.filter(isNew).map(({ host }) => host)

@@ -9,33 +9,41 @@ type Role = 'manager' | 'worker'
 type Containers = StoppedEngineState['containers']
 type Halt = 'locked' | 'error' | 'pending'
 
-/** The place of a host in a swarm. Peers are managers, as ADDRESS:PORT. */
+/** A host's state as a swarm node. Managers are identified by ADDRESS:PORT, as in `docker info`. */
 type NodeState =
   /** Could not tell: the host or its engine did not answer, or was not asked. */
   | { readonly is: 'unknown' }
   /** Could not tell: the engine is stopped, and its data folder cannot be read. */
   | { readonly is: 'unreadable' }
-  /** In no swarm. The containers are those of UCP and DTR on the disk of a stopped engine. */
+  /** The host is in no swarm. If Docker is stopped, `containers` lists the UCP and DTR containers that were found on its disk. */
   | { readonly is: 'empty'; readonly containers?: Containers }
-  /** The engine is stopped, with the state of a swarm node on its disk. */
+  /** Docker is stopped, and its data folder shows that the host belongs to a swarm. */
   | { readonly is: 'asleep'; readonly role: Role; readonly containers: Containers }
-  /** The node is out of service, and may hold the last copy of the swarm's state. 'pending' applies only if a leader lists it. */
+  /**
+   * Docker reports the node as locked, in error or pending. The node does not work, but may have the last copy of the swarm's
+   * state. A pending node counts as halted only if it is in the node list of a swarm that has a leader.
+   */
   | { readonly is: 'halted'; readonly why: Halt }
   /** A join timed out, and Docker still retries it. Docker refuses new joins meanwhile. */
   | { readonly is: 'joining' }
-  /** Waits for its managers, and no leader lists it: there is none, or the node was removed. */
+  /**
+   * The node is trying to reach its managers, and is in no node list. Either the swarm has no leader, or it has removed the node.
+   */
   | { readonly is: 'waiting' }
   | { readonly is: 'worker' }
-  /** If the swarm once dropped this manager, `replacedBy` names the managers that remained. All of them were wiped since. */
+  /**
+   * A running manager. `replacedBy` is normally empty. It is filled if the swarm once removed this manager, and all the managers
+   * that stayed have since been wiped: it then lists these wiped managers.
+   */
   | { readonly is: 'manager'; readonly replacedBy: readonly string[] }
   /** Still runs as a manager although the swarm has dropped it, so its state is out of date. */
   | { readonly is: 'givenUp'; readonly replacedBy: readonly string[] }
 
 export type HostState = NodeState & {
   readonly engine: 'unknown' | 'none' | 'stopped' | 'running'
-  /** True also if the manager was given up, or is still pending. */
+  /** True if Docker runs as a manager on this host, even if the swarm has removed the manager or the node is still pending. */
   readonly runsAsManager: boolean
-  /** Also true if the swarm has dropped this manager, and it has elected a leader with other dropped managers. */
+  /** True if this manager sees a Raft leader. That includes a leader which removed managers have elected among themselves. */
   readonly seesLeader: boolean
   /** The managers that the running node knows. */
   readonly peers: readonly string[]
@@ -75,7 +83,7 @@ export function wasGivenUp(facts: Facts, host: HostName): boolean {
   return diagnoseHost(facts, host).is === 'givenUp'
 }
 
-/** True if the host runs as a worker or manager of some swarm, and is not halted. */
+/** True if the host runs as a worker or manager of any swarm, and is not locked, in error or pending. */
 export function isActiveNode(facts: Facts, host: HostName): boolean {
   return ['worker', 'manager', 'givenUp'].includes(diagnoseHost(facts, host).is)
 }
@@ -101,7 +109,8 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
   const nodes = new Map<HostName, Swarm>()
   for (const key of facts.keys()) {
     const [, name, host = ''] = /^(docker\.\w+)@(\S+)/.exec(key) ?? []
-    // The key of this answer includes the wanted version, which has no bearing on whether the engine runs.
+    // We cannot look up the Docker Engine's state directly, because its cache key includes the wanted Docker version.
+    // So accept a result for any version: the wanted version does not affect whether the engine is running.
     if (name === engineFact.name) engines.set(host, facts.get(key) as Engine | null)
     const node = name === swarmStateFact.name && lookUpAnswer(swarmQuery(host), facts)
     if (node) nodes.set(host, node)
@@ -116,8 +125,8 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
       ? listNodes(observer)?.some(({ id, role }) => id === peerId && role === 'manager')
       : undefined
   }
-  // Managers that `docker swarm init --force-new-cluster` has dropped may elect a leader among themselves.
-  // They still list the manager that dropped them, but that manager no longer lists them.
+  // Running `docker swarm init --force-new-cluster` on manager A removes the other managers, which may later elect a leader among
+  // themselves. We recognize such a removed manager because it still lists A as a manager, while A no longer lists it.
   const findEvictor = (host: HostName): HostName | undefined =>
     leaders.includes(host)
       ? leaders.find(peer => listsAsManager(peer, host) === false && listsAsManager(host, peer) === true)

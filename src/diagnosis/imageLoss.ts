@@ -1,4 +1,7 @@
-/** Detects a loss of the users' images from the hosts' state or their notes, without needing a backup. */
+/**
+ * Detects that the registry has lost the users' images, without reading a backup.
+ * The evidence is either the current state of the storage, or a file on the hosts in which an earlier run has recorded the loss.
+ */
 import { isAccepted } from '../compile/accept.ts'
 import { IMAGES_LOST } from '../findings/backups.ts'
 import { getProperty, objectOrEmpty } from '../os/text.ts'
@@ -29,13 +32,14 @@ import { findPossiblyWipedRegistry } from './loss.ts'
 import { listStorageMarkerQueries } from './registry.ts'
 import { mayImagesBeOnLocalDisk } from './lostShare.ts'
 
-/** True if the playbook says that the registry is meant to be without its earlier images. */
+/** True if the user has listed the loss of the registry's images under `accept:` in the playbook. */
 export function acceptsLostImages(topology: Topology): boolean {
   return isAccepted(topology, IMAGES_LOST) || isAccepted(topology, 'RB1120')
 }
 
 /**
- * Lists the queries for the members' notes of lost images. If an edit replaces every member, only the old members have a note.
+ * When runbook detects lost images, it records the loss in a file on the registry hosts. Lists the queries that read this file.
+ * If the playbook replaces all registry hosts at once, only the old hosts have the file, so they are queried too.
  */
 function listNoteQueries(topology: Topology, facts: Facts) {
   const { registry, name } = topology
@@ -53,15 +57,19 @@ export function findNewestImageLossNote(topology: Topology, facts: Facts): LossN
   return notes.sort((a, b) => b.revision - a.revision || Number(!a.loss) - Number(!b.loss))[0]
 }
 
-/** Returns the image loss that the hosts have recorded, unless it is resolved or belongs to the DTR of another swarm. */
+/**
+ * Returns the loss of images that an earlier run has recorded on the hosts.
+ * Returns undefined if the loss has been resolved, or if it concerns a DTR that ran in a different swarm.
+ */
 export function findRecordedImageLoss(topology: Topology, facts: Facts): ImageLoss | undefined {
   const { loss } = findNewestImageLossNote(topology, facts) ?? {}
   return loss?.swarm === undefined || listSwarmIds(topology, facts).includes(loss.swarm) ? loss : undefined
 }
 
 /**
- * True if a comparison of all tags shows that no image is missing any more. DTR's database still lists tags whose layers are
- * gone. The open-source registry loses its tags with its storage, so there the tags of a backup are needed as proof.
+ * True if a check of all tags proves that no image is missing any more. This needs a reliable list of the tags that should exist.
+ * DTR provides that list, because its database keeps a tag even if the layers are gone.
+ * The open-source registry loses its tags together with its storage, so for that registry the list must come from a backup.
  */
 export function provesNoImageIsLost(
   { dtr }: Topology,
@@ -75,8 +83,8 @@ export function provesNoImageIsLost(
 }
 
 /**
- * Lists the queries for `findRecordedImageLoss` and `describeSignOfRegistryWipe`.
- * If the registry serves its test image, only the notes are queried.
+ * Lists the queries that `findRecordedImageLoss` and `describeSignOfRegistryWipe` need. If the registry can still serve the test
+ * image that runbook pushed, its storage was not wiped. It is then enough to ask the hosts for a loss that was recorded earlier.
  */
 export function listImageLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const whetherLossWasRecorded = listNoteQueries(topology, facts)
@@ -106,7 +114,10 @@ function buildSeesOwnImageCheck(topology: Topology, registry: RegistrySpec, push
   return buildSeesTestImageCheck(topology, registry, pusher, pusher)
 }
 
-/** Describes a storage that has lost runbook's test images. Images that clients have pushed since do not hide that. */
+/**
+ * runbook pushes test images to the registry. If they have disappeared, the storage was wiped, and this returns a message that
+ * says so. The check works even if clients have pushed new images to the wiped storage in the meantime.
+ */
 export function describeSignOfRegistryWipe(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)
   const registry = findPossiblyWipedRegistry(topology, facts)
@@ -135,7 +146,8 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
   const wantedExport = planNfsMount(topology, registry.hosts[0] ?? '')?.source
   const watchedExport = (new Set(usedExports).size === 1 ? usedExports[0] : undefined) ?? wantedExport
   const hasExport = (host: HostName, when: 'now' | 'boot'): boolean => getExport(host, when) === watchedExport
-  // A member that is new, or that has used a different storage, cannot tell whether this storage was wiped.
+  // Only a host that has used this same storage before can tell whether it was wiped.
+  // So skip new hosts, and hosts that have used a different storage.
   const witnesses = registry.hosts.filter(
     host =>
       getUsedStorage(host)?.location === getDesiredStorageLocation(topology, registry) &&
@@ -150,8 +162,9 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
     checkHolds({ ...buildSeesOwnImageCheck(topology, registry, host), is: 'absent' }, facts)
   if (getStorageFolder(topology.storage) === undefined && pushers.some(isAbsentAt)) return true
   if (watchedExport !== wantedExport) return false
-  // No member is running, has the export mounted, or is known to have pushed, so fall back to the marker files.
-  // Every member writes its marker to the storage before its own files.
+  // No host could look for the test images, because the registry is not running, the export is not mounted, or the test images
+  // may not have been pushed. So check whether the marker files that the hosts leave in the shared storage are gone. Every host
+  // writes its marker file before its other registry files, so the marker file should exist.
   const markerCounts = listStorageMarkerQueries(topology).flatMap(query => {
     const view = witnesses.includes(query.host) ? lookUpAnswer(query, facts) : undefined
     return view && 'marks' in view ? Object.keys(objectOrEmpty(view.marks)).length : []

@@ -31,8 +31,9 @@ function concernsMakerOf(set: BackupSet, takeover: Takeover): boolean {
 }
 
 /**
- * Builds the record that `successor` continues from the backup `start`, and replaces all other clusters of that backup's lineage.
- * Returns undefined if it replaces none, or if that is already recorded.
+ * Describes which clusters are replaced when the backup `start` is restored into the new cluster `successor`.
+ * These are the cluster that made the backup, and all other clusters that are related to that cluster through restores.
+ * Returns undefined if no cluster is replaced, or if `earlier` already contains this replacement.
  */
 export function buildTakeover(
   start: BackupSet,
@@ -54,8 +55,8 @@ export function buildTakeover(
 }
 
 /**
- * Adds the takeovers that were never recorded, as with earlier runbook versions.
- * They are inferred from the first backup of a swarm that a restore created.
+ * Lists all takeovers, oldest first. A takeover is a restore that replaced an old cluster with a new cluster.
+ * Older runbook versions did not record takeovers, so missing entries are inferred from the first backup of each restored swarm.
  */
 export function listTakeovers(newestFirst: readonly ListedBackup[], noted: readonly Takeover[]): Takeover[] {
   const takeovers = [...noted]
@@ -68,7 +69,11 @@ export function listTakeovers(newestFirst: readonly ListedBackup[], noted: reado
   return sortOldestFirst(takeovers)
 }
 
-/** Annotates each backup: `replacedAt` if its cluster had been replaced by then, or else the clusters that it had replaced. */
+/**
+ * Adds information about replaced clusters to each backup:
+ * - If the backup was made by a cluster that had already been replaced, `replacedAt` is the time of the replacement.
+ * - If the backup was made by the replacement cluster, `predecessors` lists the clusters that it replaced.
+ */
 export function withLineage<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
   noted: readonly Takeover[],
@@ -81,8 +86,8 @@ export function withLineage<Backup extends ListedBackup>(
     const last = own.findLast(({ at }) => Date.parse(at) <= Date.parse(keptAt))
     if (!set || !last) return backup
     if (last.successor === nameMaker(set)) return { ...backup, predecessors: last.replaced }
-    // The backup stays usable if a later restore started from it, or if it has the takeover's own time,
-    // and so may be dated too late.
+    // Going by its date, this backup was made after its cluster had been replaced, so we normally set `replacedAt`. There are two
+    // exceptions: a later restore has used this backup, or its date equals the time of the replacement and so may be inaccurate.
     const isStartingPoint = own.some(one => one.set === name)
     return isStartingPoint || last.at === keptAt ? backup : { ...backup, replacedAt: last.at }
   })

@@ -36,17 +36,19 @@ import { isMissingFromNodeList, listSwarmNodes } from './swarmNodes.ts'
 /** A component that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
   readonly part: 'cluster' | 'dtr' | 'openRegistry'
-  /** 'outdated': what is left may be older than a backup. */
+  /** 'gone' means that nothing is left of the component. 'outdated' means that what is left may be older than a backup. */
   readonly is: 'gone' | 'outdated'
   readonly recipe: RecipeName
   readonly code: 'RB0541' | 'RB0550' | 'RB0806' | 'RB1120'
   /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
-  /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
+  /**
+   * The kinds of steps that would cover up the loss, either by installing a new, empty component or by backing up the remains.
+   */
   readonly kindsThatHideIt: readonly KindName[]
   /** True if a host has seen that the registry's storage lacks its images. */
   readonly isStorageEmptied?: boolean
-  /** The excluded hosts that may still have the component. */
+  /** Hosts that were excluded from the plan, and on which the component may still exist. */
   readonly mayRemainOn?: readonly HostName[]
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
@@ -97,7 +99,10 @@ function listQueriesWhetherStorageHasImages(
   return [...byTemporaryMount, ...byLocalFolder, ...whetherFolderIsMounted]
 }
 
-/** True if the plan would hide the loss. Steps skipped for an excluded host count too, since a resumed run may execute them. */
+/**
+ * True if the plan has a step that would cover up the loss, such as installing an empty registry. For the open-source registry,
+ * steps that are postponed because their host is excluded count too, since `runbook resume` may run them later.
+ */
 export function wouldHideLoss({ kindsThatHideIt, part }: Loss, plan: Plan, facts: Facts): boolean {
   if (listStepsThatMayRun(plan, facts).some(({ kind }) => kindsThatHideIt.includes(kind))) return true
   const mayResumeRunPostponedSteps = part === 'openRegistry'
@@ -115,7 +120,8 @@ function findLostSwarmToRestore(
   excludedHosts: readonly HostName[],
 ): Loss | undefined {
   const managers = listClusterManagers(topology).filter(host => !excludedHosts.includes(host))
-  // A node that is no manager may belong to a swarm that still runs elsewhere.
+  // One of the playbook's managers may currently be a worker in a swarm whose managers still run elsewhere.
+  // So for a host that has a node id, check that all the managers it knows are gone too.
   const isGone = managers.every(host =>
     getSwarmField(facts, host, 'nodeId')
       ? isOrphanedNode(topology, facts, host)
@@ -160,7 +166,7 @@ function findLostUcpToRestore(
   const nodes = topology.ucp ? listSwarmNodes(topology.ucp, facts) : []
   const lacksUcp = (host: HostName): boolean => {
     const ucp = lookUpAnswer(ucpNodeQuery(host), facts)
-    // An unreachable host that has not joined the restored swarm cannot have that swarm's UCP.
+    // This host did not answer, but it is not in the restored swarm's node list, so it cannot be running that swarm's UCP.
     if (ucp === undefined && isMissingFromNodeList(nodes, host)) return true
     return ucp === NOT_INSTALLED || isEngineStoppedWithEmptyDisk(facts, host)
   }
@@ -227,7 +233,8 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
   const registry = findPossiblyWipedRegistry(topology, facts)
   const storage = registry && classifyStorage(topology, registry, facts)
   if (storage === undefined) return undefined
-  // New members that keep the same storage check it for the old members' marker files, and need no backup.
+  // If new registry hosts replace dead hosts and keep the same storage, they check that storage for the old hosts' marker files,
+  // and need no backup. So offer a restore only if the storage differs from the backed-up storage.
   const needsOtherStorage = storage === 'unseen' && areOldMembersDown(topology, facts)
   return {
     recipe: 'registry-total-loss',
@@ -268,7 +275,7 @@ function classifyStorage(
   if (folders.some(({ images }) => images === 'begun')) return 'partial'
   if (folders.some(({ images }) => images)) return undefined
 
-  // A storage that has the test images was not wiped: nobody has pushed to it yet.
+  // The storage has no images from users. If it still has runbook's test images, it was not wiped: nobody has pushed to it yet.
   const hasTestImages = (host: HostName): boolean => {
     const query = anyStoredImagesQuery(topology, host)
     return query !== undefined && lookUpAnswer(query, facts) === 'some'

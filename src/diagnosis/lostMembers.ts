@@ -40,7 +40,10 @@ export function listLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
   return hosts.filter(host => lost.includes(host) || downNodes.includes(host))
 }
 
-/** Returns the playbook's hosts that the swarm no longer lists, or has given up as managers. Skips hosts that are lost, locked, failed or stuck in a join. */
+/**
+ * Returns the playbook's managers or workers that the swarm has removed.
+ * Skips hosts that are declared lost, and nodes that are locked, in error, pending or stuck in a join.
+ */
 function listNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, role: 'managers' | 'workers') {
   const spec = getClusterSpec(topology)
   const listedHosts = spec ? listSwarmNodes(spec, facts).map(node => node.hostname) : []
@@ -59,8 +62,11 @@ export function listRemovedManagers(context: RecoveryContext): readonly HostName
 }
 
 /**
- * True if the host's list of managers has a manager of the playbook or a machine that was declared lost,
- * or if all the managers in it have lost their state.
+ * True if the host is, or used to be, a node of this playbook's swarm. We tell from the managers that the host knows.
+ * Any of these is enough:
+ * - One of the managers is a manager in the playbook.
+ * - One of the managers is a machine that the user has declared lost.
+ * - All of the managers have lost their swarm state.
  */
 export function isOrWasNodeOfPlaybookSwarm(context: Omit<RecoveryContext, 'lost'>, host: HostName): boolean {
   const { topology, facts } = context

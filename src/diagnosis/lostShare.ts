@@ -1,4 +1,7 @@
-/** Members that use, or have used, a local folder instead of the shared storage. They still pass their health checks. */
+/**
+ * Detects registry hosts that store images in a local folder because the shared storage is not mounted, or that did so earlier.
+ * The registry's health check does not reveal this problem.
+ */
 import { cacheByPair } from '../plan/cached.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
@@ -25,7 +28,10 @@ export interface ShareFault {
   readonly needsPerson: boolean
   /** True if the member is known to have written to the host's disk. */
   readonly hasLocalFiles: boolean
-  /** The hosts whose marker files show that a folder is the share. */
+  /**
+   * Each host leaves a marker file in the shared storage.
+   * A folder is the shared storage if it has the marker files of these hosts.
+   */
   readonly markers: readonly HostName[]
 }
 
@@ -59,8 +65,8 @@ export const listShareFaults = cacheByPair((topology: Topology, facts: Facts): r
     if (view) views.set(query.host, view)
   }
   return [...views].flatMap(([host, view]): ShareFault | [] => {
-    // Another host sees this host's marker file next to its own, but this host does not see the other's.
-    // So this host once had the shared folder, and has lost it.
+    // Each host writes a marker file into the shared folder. Suppose that another host sees both its own marker and this host's,
+    // but this host cannot see the other host's marker. Then this host once had the shared folder mounted, and no longer has.
     const [witness] =
       [...views].find(([other, { sees }]) => sees[host] && sees[other] && !view.sees[other]) ?? []
     const isUnmounted = witness !== undefined || (view.lacksMount && !view.sees[host])
@@ -82,7 +88,10 @@ export const listShareFaults = cacheByPair((topology: Topology, facts: Facts): r
   })
 })
 
-/** True if the member's images are not those of the shared storage, so that no backup may be made through it. */
+/**
+ * True if the registry on this host uses a local folder instead of the shared storage.
+ * A backup must not be made on such a host, because it would contain the wrong images.
+ */
 export function usesLocalFolder(topology: Topology, facts: Facts, host: HostName): boolean {
   return listShareFaults(topology, facts).some(fault => fault.host === host && fault.is !== 'hidesFiles')
 }
@@ -94,8 +103,9 @@ export function passesHealthCheck({ dtr, registry }: Topology, facts: Facts, hos
 }
 
 /**
- * False for a host whose member is not installed yet.
- * Also false if the member has not started without the NFS export, since `apply` then mounts it.
+ * True if the missing mount matters, because the registry on this host would store images in the local folder instead. False if
+ * the registry is not installed there yet. For an NFS export, also false unless the registry has already started without the
+ * mount, since `runbook apply` will simply mount the export.
  */
 function wouldUseLocalFolder(topology: Topology, facts: Facts, host: HostName, view: ShareView): boolean {
   const { dtr, registry, storage } = topology
@@ -107,7 +117,10 @@ function wouldUseLocalFolder(topology: Topology, facts: Facts, host: HostName, v
   return !view.isMountPoint && runningStorage?.includes(`"${registryPaths.shared}"`) === true
 }
 
-/** True if a host's local disk may have images that the share lacks. An image that cannot be pulled may then not be lost. */
+/**
+ * True if some images may be on one host's local disk instead of the shared storage.
+ * In that case, a failed pull does not prove that the image is lost.
+ */
 export function mayImagesBeOnLocalDisk(topology: Topology, facts: Facts): boolean {
   return listShareFaults(topology, facts).length > 0
 }

@@ -1,4 +1,7 @@
-/** A storage that has failed while the playbook names a new one. Switching to the new one counts as a repair, not as an edit. */
+/**
+ * Detects that the registry's storage has failed and that the user has put a new storage into the playbook.
+ * `runbook repair` normally ignores playbook edits, but it does switch to the new storage in this case.
+ */
 import { isAccepted } from '../compile/accept.ts'
 import { findPossiblyWipedRegistry } from './loss.ts'
 import { findHostsWithStorageMarker } from './registry.ts'
@@ -19,7 +22,8 @@ import { stringOrEmpty } from '../os/text.ts'
 import { listLostImagesNoteQueries } from '../products/inventory/lossNote.ts'
 
 /**
- * The marker on the replicas' hosts while DTR's storage is being switched. Meanwhile DTR uses its local disks, and has no images.
+ * The name of a marker file that exists on the replicas' hosts while DTR is being switched to a new storage.
+ * During the switch, DTR temporarily uses its local disks, and so appears to have no images.
  */
 export const SWITCH_BEGUN = 'dtr-storage-switch'
 
@@ -36,7 +40,8 @@ export function findLostStorage(topology: Topology, facts: Facts): string | unde
 }
 
 /**
- * Lists the queries that show whether the open-source registry has lost its storage. Empty unless the playbook names a new one.
+ * Lists the queries that show whether the open-source registry's current storage has failed.
+ * Returns no queries unless the playbook switches the registry to a new storage.
  */
 export function listLostStorageQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const { registry } = topology
@@ -50,7 +55,7 @@ export function listLostStorageQueries(topology: Topology, facts: Facts): readon
     : comparisons
 }
 
-/** True if a member of the open-source registry cannot read its old storage, which the playbook replaces. */
+/** True if the playbook switches the open-source registry to a new storage, and this host can no longer read the old storage. */
 export function hasLostOldStorage(
   topology: Topology,
   registry: RegistrySpec,
@@ -61,8 +66,8 @@ export function hasLostOldStorage(
   const comparison = target && lookUpAnswer(comparisonQuery(target, host), facts)
   if (comparison && comparison.unreadable === undefined) return false
   if (lookUpAnswer(registryMemberQuery(registry, host), facts)?.code === STORAGE_CHECK_FAILS) return true
-  // On a hung mount, the registry's own check never returns.
-  // A failed comparison may also be the new storage's fault, so it counts only if the new storage is readable.
+  // If the old mount hangs, the registry's health check never returns, so we rely on the query that compares the two storages.
+  // That query also fails if the new storage is unreadable, so blame the old storage only if the new storage can be read.
   return !!comparison && findHostsWithStorageMarker(topology, facts) !== undefined
 }
 
@@ -88,7 +93,10 @@ export function findDtrSettings(dtrTopology: DtrTopology, facts: Facts) {
   return answers.find(settings => settings?.storage)
 }
 
-/** DTR is read-only during the whole switch, so the marker is queried only while DTR is read-only. */
+/**
+ * Lists the checks for the marker file that shows an unfinished storage switch.
+ * DTR is read-only for the whole switch, so there is nothing to check if DTR is writable.
+ */
 export function listSwitchBegunChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
   if (!findDtrSettings(dtrTopology, facts)?.readOnly) return []
   return dtrTopology.dtr.replicas.map(({ host }) => markerPresentCheck(host, SWITCH_BEGUN))

@@ -1,4 +1,6 @@
-/** The rows of remedies.ts about machines that leave the playbook, and their successors. */
+/**
+ * The advice that `runbook status` gives on machines that are lost or were removed from the playbook, and on their replacements.
+ */
 import type { Diagnosis } from './diagnosis.ts'
 import type { Machine } from '../plan/machine.ts'
 import { isVolumeUnseen } from './conditions.ts'
@@ -11,7 +13,7 @@ export function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
   return lists.map(([kind, names]) => `${kind}: ${JSON.stringify(names)}`).join(', ')
 }
 
-/** The edit of the playbook for a swarm node that is gone for good. */
+/** Tells the user how to edit the playbook when a swarm node is gone for good. */
 export const RETIRE_NODE = 'remove it from `hosts` and the member lists, and add its name to `absent.nodes`'
 
 function describeRetirement(nodes: readonly string[]): string {
@@ -53,7 +55,10 @@ export const replaceMachine: Omit<Remedy, 'when'> = {
   givesUp: true,
 }
 
-/** Names the silent members of a group and the silent workers, such as 'the lost replica and the lost workers'. */
+/**
+ * Returns a phrase for the unreachable managers or replicas and any unreachable workers, such as 'the lost replica
+ * and the lost workers'.
+ */
 export function nameLostMembers({ groups, silent }: Diagnosis, group: 'managers' | 'replicas'): string {
   const listSilent = (name: GroupName) =>
     silent.filter(host => groups[name].members.some(member => member.host === host))
@@ -114,7 +119,8 @@ export const takeInSuccessors: Remedy = {
 }
 
 /**
- * A working member was deleted from `hosts`, so no baseline can include it. Refuse to repair, since the repair would replace it.
+ * The user has deleted a host from the playbook and added a replacement, but the old host still works. A repair cannot include a
+ * host that is not in the playbook, and so would replace a working machine. Tell the user to fix the playbook instead.
  */
 export const keepWorkingMembers: Remedy = {
   when: d => listSuccessions(d, true).hosts.length > 0,

@@ -1,4 +1,7 @@
-/** The machines that a cluster consists of, and those that it has given up, as the hosts' record has them. */
+/**
+ * Helpers for the two lists of machines that runbook stores on the hosts: the cluster's current machines, and the machines that
+ * the user has declared lost.
+ */
 import { type Machine, nameServiceRole } from '../plan/machine.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
@@ -6,9 +9,15 @@ import type { Topology } from '../playbook/topology.ts'
 export interface FormerMachine extends Machine {
   /** In RFC 3339 format. */
   readonly givenUpAt: string
-  /** The machines that replace it. Kept until a full `apply` has recorded them. */
+  /**
+   * The machines that replace this lost machine.
+   * The field is removed once a full `runbook apply` has stored them as regular machines.
+   */
   readonly successors?: readonly Machine[]
-  /** Set once a repair has stopped it. Whatever runs there later was started by a person. */
+  /**
+   * True once `runbook repair` has stopped the services on this machine.
+   * If they run again later, a person must have started them.
+   */
   readonly isStopped?: boolean
 }
 
@@ -16,7 +25,10 @@ export const NODE_ROLES: readonly string[] = ['manager', 'worker', 'dtr']
 /** How long `status` checks whether a lost machine has returned. Each check of a dead address takes a few seconds. */
 const WATCH_MS = 30 * 86_400_000
 
-/** Lists the hosts that are a member of something, by role and then in the playbook's order. */
+/**
+ * Lists the hosts that have a built-in role, such as manager or load balancer, or that run a service from `services:`.
+ * The hosts are sorted by role, and within a role by their order in the playbook.
+ */
 export function listMachines({ hosts, roles, dtr, registry, services = [] }: Topology): readonly Machine[] {
   const { manager = [], worker = [], dtr: replicas = [], loadBalancer = [] } = roles
   const groups = Object.entries({
@@ -61,7 +73,7 @@ export function isWatched({ givenUpAt, isStopped }: FormerMachine, nowMs: number
   return !isStopped && nowMs - Date.parse(givenUpAt) < WATCH_MS
 }
 
-/** Lists the hosts that replace a host in the baseline, including replacements of those replacements. */
+/** Lists the hosts that replace a lost host. If a replacement was later lost too, the list also has that host's replacements. */
 export function listSuccessorsOf(
   { givenUp = [] }: Topology,
   host: HostName | undefined,

@@ -14,30 +14,39 @@ import type { HostName } from '../plan/step.ts'
  */
 export type MemberState = 'up' | 'faulty' | 'stopped' | 'locked' | 'empty' | 'outdated' | 'silent' | 'unknown'
 
-/** The details of a member that `status` shows beside its state. No move depends on them. */
+/** Details about a member that `runbook status` shows next to its state. They do not affect which repair action is chosen. */
 export interface MemberCondition {
   readonly version?: string | undefined
   /** The member's fault, in an operator's words. A member that is up may have one too, such as a full disk. */
   readonly reason?: string | undefined
   /** True if the reason is only a symptom, as when all managers lack a leader. `status` then does not list it as a cause. */
   readonly isMinor?: boolean
-  /** An observation that is not a fault by itself. */
+  /** Extra information to display, such as 'wanted 3.2.6'. Unlike `reason`, it does not mean that the member has a problem. */
   readonly remark?: string | undefined
-  /** True if a query about it got no answer. By default, that holds for a silent or unknown member without a reason. */
+  /**
+   * True if a query about this member got no answer.
+   * If undefined, it is assumed to be true for a member that has the state 'silent' or 'unknown' and no `reason`.
+   */
   readonly isUnchecked?: boolean
-  /** The result of its own health request. Undefined if it has none, or could not be asked. */
+  /** True if the member's health endpoint reports success. Undefined if it has no such endpoint, or could not be queried. */
   readonly isServing?: boolean | undefined
-  /** True if it is seen to take no part in its group's work, whatever its state. */
+  /** True if the member is known not to be doing its job, even if it is running. An example is a manager that sees no leader. */
   readonly isOutOfService?: boolean
 }
 
 export interface GroupMember extends MemberCondition {
-  /** Its name in the playbook, or else the name under which its group or the record lists it. */
+  /**
+   * The host's name in the playbook. If the playbook does not have the host, this is the name that the cluster itself reports, or
+   * the name that runbook stored earlier.
+   */
   readonly host: HostName
   /** The member's own id, if it has one, as a DTR replica does. */
   readonly id?: string | undefined
   readonly isWanted: boolean
-  /** True if the group counts it as a member. One that has never joined is not listed, and so is not lost. */
+  /**
+   * True if the group currently counts this host as a member.
+   * False for a new host that has never joined, which therefore must not be reported as lost.
+   */
   readonly isListed: boolean
   readonly state: MemberState
 }
@@ -77,7 +86,9 @@ export function listWanted(
   return members.filter(member => member.isWanted && isIn(...states)(member)).map(({ host }) => host)
 }
 
-/** True if this member is up and none of the playbook's members is, so that clients depend on it. */
+/**
+ * True if the given host is up and none of the playbook's hosts in this group is serving, so that clients depend on this host.
+ */
 export function servesAlone(group: Group, host: HostName): boolean {
   const isServing = group.members.some(member => member.host === host && member.state === 'up')
   return isServing && listWanted(group, 'up', 'outdated').length === 0
@@ -92,7 +103,10 @@ export function hasMajorityOnceStarted(group: Pick<Group, 'members'>): boolean {
   return listed.filter(isIn('up', 'stopped', 'unknown')).length > listed.length / 2
 }
 
-/** Returns the next move of a repair. The moves that lose nothing come first, and no member joins a quorum before the dead ones have left. */
+/**
+ * Chooses the next action that repairs a group. Actions that cannot lose data are preferred.
+ * In a group with a quorum, dead members are always removed before new members join.
+ */
 export function nextMove(group: Group): Move {
   const { members, quorum, isBlocked } = group
   const [listed, wanted] = [listListed(group), members.filter(({ isWanted }) => isWanted)]
@@ -101,13 +115,13 @@ export function nextMove(group: Group): Move {
     if (listed.some(isIn('stopped')) && hasMajorityOnceStarted(group)) return 'start'
     if (quorum === 'unknown') return 'ask'
     if (members.some(isIn('up', 'faulty', 'stopped', 'outdated'))) return 'rebuild'
-    // If no list of members is left, any silent host may have the data.
+    // If the group's member list is lost as well, we do not know who the members were, so any unreachable host may have the data.
     const mayHaveData = listed.length > 0 ? listed : wanted
     if (mayHaveData.some(isIn('silent')) || wanted.every(isIn('silent'))) return 'wait'
     if (listed.some(isIn('unknown'))) return 'ask'
     return listed.length > 0 ? 'restore' : 'join'
   }
-  // Outdated members could form a second group among themselves.
+  // Deal with outdated members first, because they could otherwise form a second cluster among themselves.
   if (wanted.some(isIn('outdated'))) return 'rejoin'
   if (isBlocked) return 'wait'
   if (listed.some(isIn('stopped'))) return 'start'

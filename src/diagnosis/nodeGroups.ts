@@ -35,7 +35,8 @@ export function readManagers(context: RecoveryContext): Group {
   const members = [...new Set([...wanted, ...listed])].map((host): GroupMember => {
     const isListed = listed.includes(host)
     const hasNoVote = nodes.length === 0 && isListed && lacksManagerState(topology, facts, host)
-    // A stopped manager that has left the playbook is started only once a running node lists it as a manager.
+    // A stopped manager that is no longer in the playbook must not be started until some running node confirms that it is still a
+    // manager. Until then, treat the host as unreachable.
     const staysOff =
       voters.length === 0 && !topology.docker.hosts.includes(host) && isEngineStopped(facts, host)
     const state = hasNoVote ? 'empty' : staysOff ? 'silent' : readNodeState(context, host, removed)
@@ -50,7 +51,8 @@ export function readManagers(context: RecoveryContext): Group {
       ...describeNode(context, host),
     }
   })
-  // A reinstalled host's old node stays listed until it is removed: next to its new node, or as a worker after a quorum recovery.
+  // When a manager's host is reinstalled, its old entry stays in `docker node ls` until it is removed.
+  // The old entry appears either next to the host's new entry or, after `--force-new-cluster`, as a worker.
   const oldNodes = findNodesToRemove(topology, facts)
     .filter(
       ({ manager, why, name }) =>
@@ -83,7 +85,8 @@ export function readWorkers(context: RecoveryContext): Group {
 }
 
 /**
- * Without a leader, the voters come from the nodes' own lists of managers: from running nodes, or else from stopped nodes' disks.
+ * Lists the managers of a swarm that has no leader, where `docker node ls` does not work.
+ * Every node keeps its own list of managers, so we use the list of a running node, or else the list on a stopped node's disk.
  */
 function listVotersWithoutLeader({ topology, facts }: RecoveryContext): readonly HostName[] {
   const { quorum, voters, asleep } = diagnoseSwarm(topology, facts)
@@ -101,7 +104,10 @@ function listVotersWithoutLeader({ topology, facts }: RecoveryContext): readonly
   return onDisks[0] ?? [...wanted, ...stopped]
 }
 
-/** @param removed the hosts that the swarm has dropped */
+/**
+ * Classifies the state of a swarm node.
+ * @param removed the hosts that have been removed from the swarm
+ */
 function readNodeState(
   { topology, facts, lost }: RecoveryContext,
   host: HostName,

@@ -25,8 +25,8 @@ function isWorkerByItsOwnManagerList(topology: Topology, facts: Facts, host: Hos
 }
 
 /**
- * True if the host is still a swarm node, but each of its managers has lost its state,
- * or was replaced and is unreachable from it.
+ * True if the host still considers itself a swarm node, but all the managers that it knows are gone.
+ * A manager is gone if it has lost its swarm state, or if it was replaced and this host can no longer connect to it.
  */
 export function isOrphanedNode(topology: Topology, facts: Facts, host: HostName): boolean {
   const isGone = (peer: string): boolean => {
@@ -39,7 +39,8 @@ export function isOrphanedNode(topology: Topology, facts: Facts, host: HostName)
 }
 
 /**
- * If none of the playbook's managers has swarm state, asks each surviving node whether it can reach the other managers it knows.
+ * When none of the playbook's managers has any swarm state, the surviving nodes may still know managers outside the playbook.
+ * Lists the queries that test whether each node can connect to those outside managers.
  */
 export function listOrphanQueries(topology: Topology, facts: Facts) {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}

@@ -11,8 +11,11 @@ import { findSurvivingManagers } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 /**
- * Detects that every running manager of the playbook was once dropped by the swarm. Returns those managers (`running`), the
- * managers that took over (`successors`), and the successors that may still have the newer state (`remaining`).
+ * Handles the case where the only running managers are managers that the swarm removed at some point, and so have outdated state.
+ * Returns undefined in any other case. The result has these fields:
+ * - `running`: the outdated managers.
+ * - `successors`: the managers that stayed in the swarm when the outdated managers were removed.
+ * - `remaining`: the successors that may still have the newer state.
  */
 export function findSuccessorsOfOutdatedManagers(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })

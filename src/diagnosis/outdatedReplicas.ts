@@ -10,8 +10,9 @@ import { readDtrMembership } from './dtrMembers.ts'
 const TIMESTAMP_IN_BACKUP_NAME = /^(....)(..)(..T..)(..)(..Z)-.*/
 
 /**
- * Lists the replicas that remain of a DTR that does not work. Empty if a host might hold another replica, or if the
- * replicas keep images on their own disks: in both cases a backup cannot stand in for them.
+ * When DTR's database is down, lists the replicas that still exist, so that the caller can compare their age with a backup.
+ * Returns an empty list if a backup cannot safely replace the replicas: either some host may have another replica that we cannot
+ * see, or the replicas store the images on their own disks.
  */
 export function listDownReplicasReplaceableByBackup(
   topology: Topology,
@@ -34,8 +35,9 @@ export function listReplicaAgeQueries(replicas: readonly ReplicaSpec[]): readonl
 }
 
 /**
- * Returns DTR's remaining replicas if all of them stopped writing before the backup began, as one does that was removed
- * while its host was off. An emergency repair would then lose more than a restore. Empty otherwise.
+ * Returns DTR's surviving replicas if the last write on each of them is older than the backup, and an empty list otherwise.
+ * This happens if a replica was removed from DTR while its host was off.
+ * Rebuilding DTR from such a replica with `emergency-repair` would lose more data than restoring the backup.
  */
 export function findReplicasOlderThanBackup(
   topology: Topology,
@@ -48,11 +50,13 @@ export function findReplicasOlderThanBackup(
   const isOlder = (replica: ReplicaSpec): boolean => {
     const lastWrite = lookUpAnswer(lastWriteQuery(replica), facts)
     const clock = lookUpAnswer(factQuery(clockFact, replica.host), facts)
-    // The replica that was backed up has all that the backup has, whatever the dates of its files.
+    // The replica from which the backup was made cannot be older than the backup, whatever its file timestamps say.
     if (!lastWrite || clock?.answeredMs === undefined || replica.id === backupSet.dtr?.replicaId) return false
-    // The time of the last write is rounded down. Round it up here, because a restore deletes an older replica.
+    // The reported time of the last write is rounded down.
+    // Round it up to be safe, because a replica that we judge to be older than the backup gets deleted by the restore.
     const latestSeconds = lastWrite.writtenSeconds + LAST_WRITE_PRECISION_SECONDS
-    // The backup is dated by the controller's clock, so the host's clock only gives the age of the write.
+    // The backup's timestamp comes from the machine that runs runbook, whose clock may differ from the host's.
+    // So compute how long ago the write happened by the host's clock, and subtract that from our own time.
     const writeAgeMs = (clock.epochSeconds - latestSeconds) * 1000
     return clock.answeredMs - writeAgeMs < backupMs
   }

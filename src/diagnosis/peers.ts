@@ -1,6 +1,7 @@
 /**
- * Every swarm node keeps the addresses of its managers, and `docker info` prints them even without a leader. Managers update
- * that list on each connected node (swarmkit's agent.go). So the lists show which managers were given up while they were off.
+ * Detects managers that were removed from the swarm while they were switched off. Every swarm node keeps a list of the managers'
+ * addresses, which `docker info` prints even without a leader. The managers update that list on every connected node (see
+ * agent.go in swarmkit). So a removed manager is missing from the other nodes' lists, but not from its own.
  */
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
@@ -22,7 +23,10 @@ function listSwarmMembers(facts: Facts): readonly Member[] {
   })
 }
 
-/** Returns the nodes that no longer list `manager`. Two managers that do not list each other prove nothing. */
+/**
+ * Returns the nodes that have dropped `manager` from their list of managers.
+ * If two managers are missing from each other's lists, they may simply belong to different swarms, so that does not count.
+ */
 function listNodesThatSawRemovalOf(manager: Swarm, nodes: readonly Member[]): readonly Member[] {
   if (!considersItselfManager(manager)) return []
   const isManagerOfOtherSwarm = (node: Member) => node.manager && !listsAsManager(manager, node.nodeAddr)
@@ -46,8 +50,9 @@ function listUnreachableManagers(facts: Facts, host: HostName) {
 }
 
 /**
- * If the swarm has dropped this manager, returns the managers that remained, as ADDRESS:PORT. Otherwise returns none.
- * A manager counts as dropped if some node no longer lists it, and only other dropped managers still do.
+ * If this manager was removed from the swarm, returns the ADDRESS:PORT of the managers that stayed.
+ * Otherwise returns an empty list.
+ * A manager counts as removed if some node no longer lists it, and all the nodes that still list it are removed managers too.
  */
 export function listManagersThatWentOnWithout(facts: Facts, host: HostName): readonly string[] {
   const node = lookUpAnswer(swarmQuery(host), facts)
@@ -61,8 +66,9 @@ export function listManagersThatWentOnWithout(facts: Facts, host: HostName): rea
 }
 
 /**
- * Like `listManagersThatWentOnWithout`, but empty once all those managers were wiped.
- * Dropped managers that have a leader then count as the swarm again.
+ * If this manager was removed from the swarm, returns the managers that stayed, which have newer state than it does.
+ * Returns an empty list if all these managers have since been wiped.
+ * The removed managers then have the newest state that is left, and count as the real swarm again once they have a leader.
  */
 export function listManagersWithNewerState(facts: Facts, host: HostName): readonly string[] {
   const successors = listManagersThatWentOnWithout(facts, host)

@@ -1,6 +1,7 @@
 /**
- * The record of what was applied. The playbook is the desired state, and may have edits that were never applied.
- * The record has the configuration that the cluster was built with, which a repair restores. Only facts show the actual state.
+ * Reads and updates the "record": a file on the hosts that describes the configuration that runbook last applied to the cluster.
+ * A repair restores this configuration rather than the playbook's, because the playbook may have edits that were never applied.
+ * The record does not describe the hosts' actual state, which only live queries can show.
  */
 import { fileTextFact } from '../os/facts.ts'
 import { getProperty } from '../os/text.ts'
@@ -17,13 +18,16 @@ import type { Machine } from '../plan/machine.ts'
 import { cacheByPair, cacheByText } from '../plan/cached.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 
-/** Version 0.4.0 wrote format 1, with all keys. The new number keeps it from repairing without the keys that format 2 omits. */
+/**
+ * runbook 0.4.0 wrote format 1, which has all playbook keys. Format 2 omits some keys.
+ * The format number was raised so that 0.4.0 rejects the new files, instead of repairing a cluster with those keys missing.
+ */
 const FORMAT = 'runbook.record/2'
 const READABLE_FORMATS = ['runbook.record/1', FORMAT]
 /** The largest timestamp of a JavaScript `Date`, and the highest revision that the schema allows. */
 const MAX_REVISION = 8.64e15
 
-/** The playbook's cluster sections as a run applied them, or began to. */
+/** A snapshot of the playbook's cluster settings, taken when a run started to apply them. */
 export interface PlaybookVersion {
   readonly sections: ClusterSections
   readonly run: string
@@ -32,42 +36,58 @@ export interface PlaybookVersion {
   readonly by: string
   /** The git commit of the playbook's folder, with its time in seconds since 1970. */
   readonly commit?: { readonly id: string; readonly seconds: number }
-  /** The names of the playbook's stacks, and of former ones until they are pruned. Absent before version 0.5.0. */
+  /**
+   * The names of the playbook's stacks. A stack that was deleted from the playbook stays in this list until `--prune` removes it
+   * from the swarm. runbook versions before 0.5.0 did not write this field.
+   */
   readonly stacks?: readonly string[]
-  /** Absent in the records of earlier versions. */
+  /** The cluster's machines, with their addresses and roles. Older runbook versions did not write this field. */
   readonly machines?: readonly Machine[]
-  /** True if the run applies the sections in full. False for a repair, `--only` or `--without`. */
+  /** True if the run applies the whole playbook. False for a repair, and for a run that is limited by `--only` or `--without`. */
   readonly isWhole: boolean
 }
 
 export interface ClusterRecord {
   /**
-   * The highest revision wins. It is a timestamp in milliseconds, so a copy from before a total loss cannot outrank a new record.
+   * When the hosts' copies of this file differ, the copy with the highest revision wins. The revision is a timestamp in
+   * milliseconds rather than a counter. A counter would restart after the loss of all hosts, and an old copy could then win.
    */
   readonly revision: number
   readonly applied?: PlaybookVersion
-  /** Set while the hosts may be anywhere between `applied` and this playbook version. */
+  /**
+   * The settings that a run has started to apply but not finished. Each host may have the old settings, these settings, or a mix.
+   */
   readonly begun?: PlaybookVersion
-  /** The managers and replica hosts that a recovery has dropped. Used only if the facts cannot show that. */
+  /**
+   * The managers and DTR hosts that were removed from the cluster during a recovery.
+   * This list is only a fallback for when the hosts' current state does not show who was removed.
+   */
   readonly givenUp?: readonly HostName[]
-  /** The machines that were declared lost and replaced, oldest first. */
+  /** The machines that the user has declared lost and replaced with new hosts, oldest first. */
   readonly former?: readonly FormerMachine[]
-  /** Never stored. It makes a host's copy differ from the agreed record, so that the next run writes it anew. */
+  /**
+   * Set in memory if the file on a host still contains keys that we no longer store. This field is never written to disk.
+   * It makes the host's copy compare as different from the other copies, so that the next run rewrites the file.
+   */
   readonly hadObsoleteSettings?: true
 }
 
 /**
- * A host's copy of the record: null if it has none, or the reason why it is unusable. 'wiped' hosts do not vote on the record; a
- * worker that is about to be promoted counts as one.
+ * The result of reading the stored cluster description from one host: the description itself, null if the file is missing, or the
+ * reason why the file is unusable. A 'wiped' host is ignored when we count how many hosts agree on the description. A worker that
+ * is about to be promoted to manager also counts as 'wiped'.
  */
 type RecordCopy = ClusterRecord | null | 'wiped' | 'damaged' | 'from a later version'
 
-/** The copy on each host that has answered. */
+/** Maps each host that answered to its copy of the stored cluster description. */
 export type RecordCopies = ReadonlyMap<HostName, RecordCopy>
 
 export const getRecordPath = (cluster: string): string => `/var/lib/runbook/applied.${cluster}.json`
 
-/** Lists the hosts that keep the record. Workers keep none, so it costs the same in a swarm of any size. */
+/**
+ * Lists the hosts that store a copy of the cluster description.
+ * Plain workers are left out, so that reading and writing the description takes no longer in a large swarm than in a small swarm.
+ */
 export function listRecordHosts({ roles, registry, services = [] }: Topology): readonly HostName[] {
   const members = ['manager', 'dtr', 'loadBalancer'].flatMap(role => roles[role] ?? [])
   const hosts = [...members, ...(registry?.hosts ?? [])]
@@ -78,7 +98,7 @@ export function listRecordQueries(cluster: string, hosts: readonly HostName[]) {
   return hosts.map(host => factQuery(fileTextFact, host, { path: getRecordPath(cluster) }))
 }
 
-/** Returns the content of the record's file. */
+/** Wraps the cluster description with a format version and a checksum, ready to be written to the hosts as JSON. */
 export function sealRecord(record: ClusterRecord): object {
   return { format: FORMAT, record, sha256: digest(record) }
 }
@@ -98,7 +118,7 @@ function parseRecord(text: string): RecordCopy {
   return digest(cleaned) === sha256 ? record : { ...cleaned, hadObsoleteSettings: true }
 }
 
-/** Strips the keys that the record may no longer store. Version 0.4.0 wrote more keys. */
+/** runbook 0.4.0 stored more playbook keys on the hosts than we allow now. Returns a copy without those extra keys. */
 function withoutObsoleteSettings(playbookVersion: PlaybookVersion): PlaybookVersion {
   const { sections, run, at, by, commit, stacks, machines, isWhole } = playbookVersion
   const source = {
@@ -133,8 +153,9 @@ const pickPlaybookVersions = ({ applied, begun }: ClusterRecord) => ({
 })
 
 /**
- * Returns the newest record that two hosts agree on, so that no single host can steer a repair. One host is enough if all others
- * are unreachable or wiped. Hosts that were given up cannot know that, so they do not vote on the `givenUp` list.
+ * Returns the newest cluster description on which at least two hosts agree, so that no single host can dictate what a repair
+ * does. One host is enough if all other hosts are unreachable or wiped. A host that was dropped from the cluster cannot know that
+ * it was dropped, so it is not counted when we look for agreement on the `givenUp` list.
  */
 export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefined {
   const holders = [...copies.keys()].filter(host => isUsableCopy(copies.get(host)))
@@ -169,7 +190,10 @@ const findRecordOnManagers = cacheByPair((topology: Topology, facts: Facts) =>
   findAgreedRecord(readRecordCopies(topology.name, listClusterManagers(topology), facts)),
 )
 
-/** Returns the context's record, or else the record that the managers agree on, if the plan has queried it. */
+/**
+ * Returns the cluster description that runbook stored on the hosts. Uses `record` if the caller has already read it, and
+ * otherwise the managers' copies in the query results. Returns undefined if those copies were not queried.
+ */
 export function findRecord({
   topology,
   facts,
@@ -182,7 +206,10 @@ export function findRecord({
   return record ?? findRecordOnManagers(topology, facts)
 }
 
-/** Lists the machines that were given up, and that the playbook no longer has. The plan must have asked `listRecordHosts`. */
+/**
+ * Lists the machines that the user has declared lost and removed from the playbook. The list is stored on the hosts, so the
+ * caller must have queried the stored cluster description on all hosts in `listRecordHosts`.
+ */
 export function listMachinesGivenUp(topology: Topology, facts: Facts): readonly FormerMachine[] {
   const copies = readRecordCopies(topology.name, listRecordHosts(topology), facts)
   const { former = [] } = findAgreedRecord(copies) ?? {}
@@ -197,7 +224,10 @@ export function isGivenUpListUnconfirmed(copies: RecordCopies, agreedRecord: Clu
   return listedHosts.length > 0 && doAllOtherHostsDisagree
 }
 
-/** True if only one copy of the record is left, too few to be trusted while other hosts answer, and it matches these sections. */
+/**
+ * Handles the case where just one host still has the stored cluster description, although other hosts are reachable.
+ * A single copy is normally not trusted then. Returns true if that copy matches the playbook's settings.
+ */
 export function doesSoleCopyMatchPlaybook(copies: RecordCopies, sections: ClusterSections): boolean {
   const { applied, begun } = findAgreedRecord(copies) ?? {}
   const isTrustedWithoutPlaybook = applied !== undefined || begun !== undefined
@@ -207,7 +237,10 @@ export function doesSoleCopyMatchPlaybook(copies: RecordCopies, sections: Cluste
   return isRecorded(soleCopy, sections)
 }
 
-/** Lists the hosts whose copy differs from the agreed record, or from each other's, and not just by being older. */
+/**
+ * Lists the hosts whose copy of the stored cluster description conflicts with the version that the other hosts agree on.
+ * If there is no agreement, lists all hosts with conflicting copies. A copy that is merely older is not a conflict.
+ */
 export function listDissentingHosts(copies: RecordCopies): readonly HostName[] {
   const agreed = findAgreedRecord(copies) ?? { revision: 0 }
   const summarize = (record: ClusterRecord): string =>
@@ -234,7 +267,7 @@ function getNextRevision(record: ClusterRecord | undefined, nowMs: number): numb
   return Math.min(Math.max(Math.floor(nowMs), (record?.revision ?? 0) + 1), MAX_REVISION)
 }
 
-/** True if these sections are already recorded as applied, and no run is unfinished. */
+/** True if the hosts have stored exactly these settings as the last applied settings, and no later run is half finished. */
 export function isRecorded(record: ClusterRecord | undefined, sections: ClusterSections): boolean {
   return !!record?.applied && !record.begun && listEditedKeys(record.applied.sections, sections).length === 0
 }
@@ -243,7 +276,10 @@ export function hasSameCommitAndStacks(a: Pick<PlaybookVersion, 'commit' | 'stac
   return a.commit?.id === b.commit?.id && a.stacks?.join() === b.stacks?.join()
 }
 
-/** True if the record has exactly these machines, and no replacement machine is still waiting to be recorded. */
+/**
+ * True if the machine list that the hosts store is up to date: it equals `machines`, and no replacement for a lost
+ * machine still has to be added to it.
+ */
 export function areMachinesRecorded(
   record: ClusterRecord | undefined,
   machines: readonly Machine[] = [],
@@ -252,7 +288,10 @@ export function areMachinesRecorded(
   return !hasSuccessors && canonicalJson(record?.applied?.machines ?? []) === canonicalJson(machines)
 }
 
-/** Returns the record to write at the start of a run. Only a full `apply` creates a cluster's first record. */
+/**
+ * Returns the cluster description to store on the hosts when a run starts.
+ * If the hosts have no description yet, only a `runbook apply` of the whole playbook creates one.
+ */
 export function withRunBegun(record: ClusterRecord | undefined, target: PlaybookVersion, nowMs: number) {
   const appliesWholePlaybook = target.isWhole
   const isAppliedAlready =
@@ -270,13 +309,19 @@ function withNewCommitAndStacks(record: ClusterRecord | undefined, current: Play
   return { ...record, revision: getNextRevision(record, nowMs), applied }
 }
 
-/** Returns the record to write when a run is rolled back. Its version counts as begun, since the hosts may keep a part of it. */
+/**
+ * Returns the cluster description to store on the hosts when a run is rolled back.
+ * The settings of that run are stored as partly applied, because the rollback may leave some of them in effect.
+ */
 export function withRunUndone(record: ClusterRecord | undefined, runs: readonly string[], nowMs: number) {
   if (!record?.applied || record.begun || !runs.includes(record.applied.run)) return record
   return { ...record, revision: getNextRevision(record, nowMs), begun: { ...record.applied, isWhole: false } }
 }
 
-/** Returns the record to write after a successful run. */
+/**
+ * Returns the cluster description to store on the hosts after a successful run.
+ * If the run applied the whole playbook, its settings become the last applied settings.
+ */
 export function withRunDone(record: ClusterRecord | undefined, run: string, nowMs: number) {
   const hasAppliedWholePlaybook = record?.begun?.run === run && record.begun.isWhole
   if (!record?.begun || !hasAppliedWholePlaybook) return record
@@ -287,7 +332,9 @@ export function withRunDone(record: ClusterRecord | undefined, run: string, nowM
   return { ...rest, revision: getNextRevision(record, nowMs), applied, ...(former.length > 0 && { former }) }
 }
 
-/** Returns the record to write after a successful plan, without the stacks that the plan has pruned. */
+/**
+ * Returns the cluster description to store on the hosts after a successful run, without the stacks that `--prune` has removed.
+ */
 export function withStacksPruned(record: ClusterRecord | undefined, plan: Plan, nowMs: number) {
   const stacksToKeep = findStacksSparedByPrune(plan)
   const newestVersionKey = record?.begun ? 'begun' : 'applied'
@@ -320,7 +367,10 @@ export function withHostsGivenUp(
   return { ...record, revision: getNextRevision(record, nowMs), givenUp }
 }
 
-/** Returns the record to write after a successful plan, with the hosts that it has rejoined taken off `givenUp`. */
+/**
+ * Returns the cluster description to store on the hosts after a successful run.
+ * Hosts that have rejoined the swarm or DTR in this run are taken off the list of dropped hosts (`givenUp`).
+ */
 export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: Plan, nowMs: number) {
   const isRejoined = (host: HostName): boolean =>
     steps.some(step => step.host === host && ['manager', 'dtr'].includes(getEffects(step).joins ?? ''))
@@ -329,7 +379,10 @@ export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: 
   return { ...record, revision: getNextRevision(record, nowMs), givenUp }
 }
 
-/** Notes machines that are gone for good. `status` then watches for their return, and `repair` stops them. */
+/**
+ * Adds machines that the user has declared lost to the stored cluster description.
+ * If such a machine comes back, `runbook status` reports it, and `runbook repair` stops its services.
+ */
 export function withMachinesGivenUp(
   record: ClusterRecord | undefined,
   machines: readonly Omit<FormerMachine, 'givenUpAt'>[],

@@ -1,12 +1,16 @@
-/** The closed list of the playbook keys that the hosts' record of what was applied may carry. */
+/**
+ * After applying a playbook, runbook stores some of its settings on the hosts for later repairs.
+ * This file is the allowlist of those settings, and says how a repair uses each of them.
+ */
 import type { ExternalBalancer, ManagedBalancer, Playbook } from '../playbook/generated/schema.gen.ts'
 
 /**
- * The treatment of one key:
- * - 'follow': a repair takes the value from the record. Never for a command, a login, or the destination of a secret.
- * - A pattern: the same, provided that the recorded value differs from the playbook's only in the part that matches.
- * - 'compare': the record has the value, but only so that an edit can be named. A repair takes the playbook's.
- * - 'omit': the record does not have the value, which may contain a password, or is no setting of the cluster.
+ * Says whether a playbook key is stored on the hosts, and which value a repair uses if the user has edited the key since:
+ * - 'follow': the repair uses the stored value. Never use this for a command, a login, or an address that a secret is sent to.
+ * - A regular expression: the repair uses the stored value, but only if it differs from the playbook's value in nothing but the
+ *   matched part, such as a version number.
+ * - 'compare': the repair uses the playbook's value. The key is stored only so that we can tell the user that it was edited.
+ * - 'omit': the key is not stored, because it may contain a password or is not a setting of the cluster.
  */
 export type RecordRule = 'follow' | RegExp | 'compare' | 'omit' | RecordRules
 export type RecordRules = { readonly [key: string]: RecordRule }
@@ -88,7 +92,8 @@ export const RECORD_RULES = {
   loadBalancer: {
     kind: 'follow',
     hosts: 'follow',
-    // The test client logs in here, so a recorded address is trusted only if a balancer has it (diagnosis/contradictions.ts).
+    // runbook's test client sends its login to this address. So the value stored on the hosts is trusted only if a load balancer
+    // really has that address. See `listDoubtsThatOldVirtualIpIsInUse`.
     address: 'follow',
     ucp: FRONTEND,
     dtr: { ...FRONTEND, servedBy: 'compare' },
@@ -98,7 +103,8 @@ export const RECORD_RULES = {
     remove: 'omit',
     list: 'omit',
   } satisfies RulesFor<ManagedBalancer> & RulesFor<ExternalBalancer>,
-  // Not recorded: if the storage is lost, the repair needs the new one from the playbook.
+  // The storage settings are not stored on the hosts.
+  // If the storage is lost, a repair must use the new storage from the playbook.
   storage: 'omit',
   runbook: 'omit',
   name: 'omit',

@@ -11,6 +11,9 @@ export interface RecoveryContext {
    * `status` also lists the unreachable hosts here.
    */
   readonly lost: readonly HostName[]
-  /** The record of what was applied, if the caller has read it from more hosts than `facts` cover. */
+  /**
+   * The cluster description that runbook stored on the hosts.
+   * Set if the caller has read it from hosts that `facts` does not cover.
+   */
   readonly record?: ClusterRecord | undefined
 }

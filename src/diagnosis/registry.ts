@@ -22,7 +22,10 @@ import { isSkippedByBalancer } from './balancer.ts'
 
 const NO_HTTP_ANSWER = 0
 
-/** The open registry's members as a group. A member is listed if it has left its marker in the storage, or has the registry. */
+/**
+ * Returns the state of each host of the open-source registry. A host counts as an existing member if the registry is installed on
+ * it, or if it has left its marker file in the shared storage.
+ */
 export function readRegistryMembers({
   topology,
   facts,
@@ -31,7 +34,8 @@ export function readRegistryMembers({
   const { registry } = topology
   if (!registry) return { members: [], quorum: 'none', withoutStorage: [] }
   const marked = findHostsWithStorageMarker(topology, facts)
-  // Hosts that are not set up cannot read an NFS export. The members then come from the load balancers' pools.
+  // The marker files in the shared storage show which hosts are members, but a host that is not set up yet cannot read an NFS
+  // export. If no host could read the marker files, use the load balancers' backend lists instead.
   const known = marked ?? listServersInBalancers(topology, facts, 'registry')
   const remaining = withoutLostHosts(topology, lost)
   const storageFailures = storageStatus(remaining, facts).filter(({ state }) => state === 'degraded')
@@ -39,7 +43,8 @@ export function readRegistryMembers({
   const wanted = listRegistryHostsInRestartOrder(topology, registry, facts).map((member): GroupMember => {
     const { host } = member
     const answer = readAnswer(host)
-    // `--prune` stops the registry and deletes the marker file.
+    // When `--prune` removes a host from the registry, it stops the registry there and deletes the host's marker file.
+    // So a stopped registry without a marker file was removed on purpose.
     const isRetired = answer?.code === NO_HTTP_ANSWER && Boolean(marked?.length)
     const readState = (): MemberState => {
       if (lost.includes(host)) return 'silent'
@@ -48,7 +53,8 @@ export function readRegistryMembers({
       if (member.state === 'out') return 'faulty'
       return hasIncompatibleSettings(registry, member) ? 'outdated' : 'up'
     }
-    // A repair never moves a running member to another port. It may give one that is out of service the others' URL scheme.
+    // The registry on this host may run with a different port or URL scheme than the playbook says. A repair never changes the
+    // port of a running registry. It may change the scheme to match the other hosts, but only on a host that is out of service.
     const { oldEndpoint } = member
     const awaitsEdit =
       oldEndpoint !== undefined && (member.state === 'serving' || oldEndpoint.port !== registry.port)
@@ -100,7 +106,8 @@ function explainRegistryFault(
   if (answer.code === NO_HTTP_ANSWER) return 'the registry does not answer'
   if (!answer.serves) return `the registry answers HTTP ${answer.code}`
   if (answer.readOnly) return 'the registry is read-only, and refuses pushes'
-  // Members that all have the old secret work together, so it is a fault only once another member has the new secret.
+  // The hosts work together as long as they all use the same secret, even if it is not the playbook's.
+  // So the old secret is a problem only once another host has switched to the new secret.
   const isBehind =
     hasOldSecret && spec.hosts.some(other => lookUpAnswer(runningQuery(spec, other), facts)?.sameSecret)
   if (isBehind) return "the registry runs with another secret than the playbook's"
@@ -118,7 +125,10 @@ export function listStorageMarkerQueries(topology: Topology) {
   return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
 }
 
-/** Lists the hosts whose marker any member sees in the storage. Undefined if none could look into it. */
+/**
+ * Each registry host leaves a marker file in the shared storage. Lists the hosts whose marker file is visible from any host.
+ * Returns undefined if no host could read the storage.
+ */
 export function findHostsWithStorageMarker(
   topology: Topology,
   facts: Facts,
@@ -130,8 +140,8 @@ export function findHostsWithStorageMarker(
 }
 
 /**
- * True if the playbook's members neither have the registry nor have lost it: it was never installed,
- * or only former members serve.
+ * True if installing the registry on the playbook's hosts is a first installation rather than a repair.
+ * Either the registry was never installed, or it runs only on old hosts that are no longer in the playbook.
  */
 export function isRegistryYetToBeInstalled(registry: Group): boolean {
   const listed = listListed(registry)

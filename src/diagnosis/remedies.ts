@@ -62,7 +62,10 @@ const GETS_EDITED_STEPS =
 const INSTALLS_ANEW =
   'That creates a new, empty installation. If these hosts had data, restore a backup instead'
 
-/** Runs `converge` for one group only. That helps when a full `converge` is refused, or would wait for an unreachable host. */
+/**
+ * Builds the advice to repair just one kind of host, such as the load balancers.
+ * This helps when a repair of the whole cluster is refused, or would get stuck waiting for an unreachable host.
+ */
 const convergeGroup = (recipe: RecipeName, member: string, when: Remedy['when']): Remedy => ({
   when,
   repair: recover(recipe),
@@ -88,7 +91,10 @@ export const awaitHosts: Remedy = {
   },
 }
 
-/** Replaces the advice of `awaitHosts` and of a restore, since the restore cannot be planned while a host is unreachable. */
+/**
+ * The advice to show when a backup must be restored while a host is unreachable. The restore cannot be planned without that host,
+ * so this replaces both the advice to restore and the usual advice to bring the host back.
+ */
 export const awaitHostsForRestore = (backupName: string): Remedy => ({
   when: d => d.silent.length > 0 && d.loginHelp === undefined,
   say: d =>
@@ -101,13 +107,16 @@ const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
   isLast: 'ifShownToUser',
 }
 
-/** `status` shows only one manual task, so a task that ranks above the unreachable hosts must mention them too. */
+/**
+ * `runbook status` shows only the most urgent manual task.
+ * If that task is not about the unreachable hosts, we append this sentence so that the user still hears about those hosts.
+ */
 function mentionHostsToBringBack(d: Diagnosis): string {
   const hosts = listHostsToBringBack(d)
   return hosts.length > 0 ? `. Also bring ${hosts.join(', ')} back (power, network)` : ''
 }
 
-/** Advice on a storage outage, which is shown first. The rows after this one in the table need the storage. */
+/** The advice for a storage outage. It is shown first, because the repairs that come after it need working storage. */
 const waitForStorageRepair: Remedy = {
   when: d => d.isStorageAway,
   say: d =>
@@ -118,7 +127,7 @@ const waitForStorageRepair: Remedy = {
 export const mustPullFirst = (d: Diagnosis): boolean =>
   d.edit?.is === 'older checkout' && d.isEditEntangled === true
 
-/** The order of remedies, which is written here and nowhere else. */
+/** All the advice that `runbook status` can give, most urgent first. The order is defined only here. */
 const remedies: readonly Remedy[] = [
   { when: d => d.loginHelp !== undefined, say: d => d.loginHelp ?? '' },
   {
@@ -142,7 +151,7 @@ const remedies: readonly Remedy[] = [
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && !isVolumeGivenUp(d) },
 
-  // Any other command would build on empty hosts, or hide the loss.
+  // We cannot tell yet whether data was lost, so find the backups first. Other commands could cover up a loss by reinstalling.
   { ...bringDataBack, when: d => d.data.is === 'unknown' },
   {
     ...startCluster,
@@ -156,8 +165,8 @@ const remedies: readonly Remedy[] = [
   { ...startCluster, when: d => keepWorkingMembers.when(d), repair: recover('power-cut') },
   keepWorkingMembers,
   ...remediesForLostShare,
-  // Other failures can be diagnosed only once the cluster runs. With an unreachable host or a lost volume, only start it: the
-  // rest of `converge` would wait for that host's services, or be refused.
+  // Start a stopped cluster first, because other failures can be diagnosed only once it runs. If a host is unreachable or a
+  // volume is lost, do nothing but start the cluster: a full repair would wait for that host's services, or be refused.
   {
     ...startCluster,
     when: d => startCluster.when(d) && d.silent.length === 0 && !d.isVolumeLost && !d.mayVolumeBeLost,
@@ -165,7 +174,7 @@ const remedies: readonly Remedy[] = [
   },
   { ...startCluster, repair: recover('power-cut'), isLast: 'always' },
 
-  // The swarm first: DTR needs a working UCP, and hosts that are its nodes.
+  // Repair the swarm before DTR, because DTR needs a working UCP, and its hosts must be swarm nodes.
   {
     when: d => d.groups.managers.members.some(({ state }) => state === 'locked'),
     repair: recoverSwarm('locked'),
@@ -176,7 +185,7 @@ const remedies: readonly Remedy[] = [
     say: d => `read \`journalctl -u docker\` on ${d.nodesInError.join(', ')}, and do not remove any node`,
   },
   { when: d => d.areNodesReconnecting, say: () => 'wait half a minute, and check again' },
-  // Every later remedy needs UCP, and would time out waiting for it.
+  // Finish repairing UCP first. All the repairs below need UCP, and would time out waiting for it.
   {
     when: d => d.isUcpUnrepaired,
     repair: recoverSwarm('quorum-loss'),
@@ -214,7 +223,7 @@ const remedies: readonly Remedy[] = [
     canRunMeanwhile: true,
   },
 
-  // Failures that `apply` cannot fix. It would only wait.
+  // `runbook apply` cannot fix the following storage failures. It would just wait for the storage to come back.
   waitForStorageRepair,
   ...listRemediesForLostStorage(bringDataBack),
   { ...repairStorage, when: d => d.isDtrStorageFailing, repair: recover('storage-loss') },
@@ -227,8 +236,8 @@ const remedies: readonly Remedy[] = [
     when: d => d.isStorageFull,
     say: () => 'make room in the storage: enlarge it, or delete images and run `runbook collect FILE`',
   },
-  // Clients cannot reach DTR, so pointing DTR to another UCP address does not help them.
-  // It is still needed if a manager or replica is dead too, since removing that member requires a login.
+  // If all load balancers are down, clients cannot reach DTR, so reconfiguring DTR with another UCP address would not help them.
+  // We still advise that below if a manager or replica is dead too, because removing the dead member requires a DTR login.
   { ...replaceMachine, when: d => isDtrCutOff(d) && !hasSilentVoter(d), isLast: 'always' },
   {
     when: d => d.dtr === 'no-login',
@@ -243,14 +252,14 @@ const remedies: readonly Remedy[] = [
     alsoGivesUp: d => d.replaced.replicas,
   },
 
-  // `apply` would start the service without its data.
+  // Restore a lost volume before applying the playbook, because `runbook apply` would start the service without its data.
   {
     ...bringDataBack,
     when: d => getLostPart(d) === 'volume' && (!isVolumeUnseen(d) || isVolumeGivenUp(d)),
     isLast: 'ifShownToUser',
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && isVolumeGivenUp(d) },
-  // A restore would discard a surviving member's data, so the operator has to decide.
+  // Some member of the service still has data, which a restore would overwrite. So explain the options and let the user decide.
   {
     when: d => getLostPart(d) === 'service' && d.data.is === 'lost' && d.data.survivors !== undefined,
     repair: () => ({ verb: 'explain', code: 'RB1427' }),
@@ -308,7 +317,7 @@ const remedies: readonly Remedy[] = [
     givesUp: true,
   },
 
-  // `apply` also repairs the following losses, but not if their host is unreachable or the playbook is refused.
+  // `runbook apply` can also repair the failures below, but not while the host is unreachable or the playbook is refused.
   {
     when: onMove('replicas', 'rejoin'),
     repair: recover('site-rejoin'),
@@ -346,13 +355,14 @@ const remedies: readonly Remedy[] = [
   { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifShownToUser' },
   startWithEmptyVolumes,
   { ...bringDataBack, when: d => getLostPart(d) === 'images' && !needsPerson(d) },
-  // This follows the restore, since a member that returns waits for the test image of another one, which may be lost too.
+  // Restore lost images before setting up a registry host again.
+  // The host checks that it can see the test image that another host pushed, and would wait in vain if that image was lost too.
   convergeGroup(
     'registry-member-loss',
     "registry's member",
     d => canPoolBeMended(d, 'registry') && describeRegistry(d.groups.registry) === 'degraded',
   ),
-  // The hosts keep a note of the loss, so `apply` cannot hide it.
+  // Setting the hosts up again cannot cover up the lost images, because the loss is recorded in a file on the hosts.
   {
     when: d => needsPerson(d) && d.hasDrift,
     repair: converge,
@@ -380,7 +390,7 @@ const remedies: readonly Remedy[] = [
   },
   ...badBackupRemedies,
 
-  // Differences that no repair may change, such as a setting of a healthy member.
+  // Some differences, such as a changed setting on a healthy host, are off limits to a repair and need `runbook apply`.
   {
     when: d => isRepairable(d) && d.silent.length === 0 && !forClients.offerBackupOfDatabase.when(d),
     repair: apply,
@@ -416,7 +426,10 @@ const remedies: readonly Remedy[] = [
   },
 ]
 
-/** Lists the remedies for a diagnosis, most urgent first. An unfinished run that locks the hosts precedes them all (run.ts). */
+/**
+ * Lists the advice that applies to the cluster's state, most urgent first. If an unfinished run still locks the hosts, the user
+ * must deal with that run first. That advice comes from `adviseOnRun`, not from here.
+ */
 export function listRemedies(diagnosis: Diagnosis): readonly Remedy[] {
   const isHostAliveButRefusingLogin = diagnosis.loginHelp !== undefined
   const wouldGiveUpLiveHost = (remedy: Remedy) => remedy.givesUp && isHostAliveButRefusingLogin

@@ -1,22 +1,34 @@
 import type { Repair } from '../compile/repair.ts'
 import type { Diagnosis } from './diagnosis.ts'
 
-/** A row of the table in remedies.ts. */
+/**
+ * One piece of advice that `runbook status` can give: when it applies, what to tell the user, and which command carries it out.
+ */
 export interface Remedy {
   when(d: Diagnosis): boolean
   /** The advice, as an imperative that begins in lower case. */
   say(d: Diagnosis): string
-  /** An extra sentence on what to do instead, or what to avoid. `status` shows it; the heading of a repair stage does not. */
+  /**
+   * An extra sentence on an alternative, or on what to avoid.
+   * `runbook status` prints it after the advice, but `runbook repair` leaves it out of its progress headings.
+   */
   readonly aside?: (d: Diagnosis) => string | undefined
-  /** The remedy need not wait for the manual task that is advised before it. */
+  /** True if the user can run this command right away, without first finishing the manual task that is printed above it. */
   readonly canRunMeanwhile?: true
-  /** Absent if no command helps, and the operator has to act or wait. */
+  /**
+   * Returns the command that carries out the advice. Undefined if no command helps, so that the user must act by hand or wait.
+   */
   readonly repair?: (d: Diagnosis) => Repair
   /** The remedy declares the unreachable hosts lost, so it is advised only on the condition that they will not come back. */
   readonly givesUp?: true
-  /** Lists the members outside the playbook that the remedy gives up too. */
+  /**
+   * Lists further hosts that this repair removes from the cluster: members whose hosts were already deleted from the playbook.
+   */
   readonly alsoGivesUp?: (d: Diagnosis) => readonly string[]
-  /** Skips all later rows: 'always', or only 'ifShownToUser', which means that its plan is accepted and has work to do. */
+  /**
+   * Suppresses all less urgent advice. With 'ifShownToUser', that happens only if this advice is really displayed, which requires
+   * that its command would not be refused and has something to do.
+   */
   readonly isLast?: 'always' | 'ifShownToUser'
   /** The remedy is a guess, so it is shown after the help texts of any errors. */
   readonly isHint?: true

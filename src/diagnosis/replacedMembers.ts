@@ -27,7 +27,10 @@ export function readAppliedMembers(record: ClusterRecord | undefined): Members {
   return { managers: managers.filter(isHostName), replicas: replicas.filter(isHostName) }
 }
 
-/** Returns the replaced members that a quorum recovery would drop. A manager without a recorded name is listed by its address. */
+/**
+ * Returns the managers and DTR replicas that were deleted from the playbook but are still cluster members.
+ * Rebuilding the quorum would remove them. A manager whose name is not known is listed by its address.
+ */
 export function findReplacedMembers(context: RecoveryContext): Members {
   const { topology, facts } = context
   const record = findRecord(context)

@@ -97,7 +97,10 @@ function readListedReplicas(
   ]
 }
 
-/** Estimates the members of a DTR that cannot list them. A host that is not in the swarm, or was given up, has none. */
+/**
+ * Works out DTR's members from the hosts' state, for when DTR's database cannot list them.
+ * A host does not count as a member if it is not in the swarm, or if its replica was removed during a recovery.
+ */
 function inferReplicas(context: RecoveryContext, { installed }: DtrMembership): readonly GroupMember[] {
   const { topology, facts, lost } = context
   const wanted = topology.dtr?.replicas.map(({ host }) => host) ?? []

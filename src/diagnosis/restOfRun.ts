@@ -1,6 +1,7 @@
 /**
- * Compares the remaining steps of an unfinished run with a fresh plan. Resuming is advised only if the two agree.
- * Differences that a half-done step may have caused do not count against the run.
+ * Decides whether an interrupted run can safely be resumed.
+ * We make a new plan for the same command, compare it with the run's remaining steps, and recommend resuming only if they match.
+ * Differences that may have been caused by one of the run's own half-finished steps are ignored.
  */
 import { canonicalJson } from '../plan/canonical.ts'
 import { contradictsExpectedJson, isGoalMet } from '../plan/check.ts'
@@ -18,29 +19,44 @@ export interface UnfinishedWork {
   readonly verb: string
   /** The steps that are not done. */
   readonly steps: readonly Step[]
-  /** The unfinished steps that have got past the waits before their main command. */
+  /**
+   * The unfinished steps that may have started their main command.
+   * Steps that were still waiting for a precondition are not included.
+   */
   readonly begun: readonly Step[]
-  /** True if a new plan would drop a pending cleanup, or repeat a command that needs the operator's consent to be repeated. */
+  /**
+   * True if replacing the run with a new plan is unsafe. The new plan would either skip a cleanup that is still due, or rerun an
+   * interrupted command that may be rerun only with the user's confirmation.
+   */
   readonly canBeFinishedOnlyByResume: boolean
 }
 
-/** The plan that a run's command would make now. */
+/** The plan that we get by planning an interrupted run's command again, against the hosts' current state. */
 export interface NewPlan {
   readonly plan: Plan
   readonly facts: Facts
-  /** The first error about the cluster, if one refuses the plan. */
+  /** If the cluster's state causes errors that block this plan, the message of the first error. */
   readonly refusal: string | undefined
 }
 
-/** Other commands, such as a recovery recipe, may refuse to plan on a cluster that their own run left half changed. */
+/**
+ * The commands that can be planned even on a half-changed cluster. Other commands, such as `runbook recover`, may refuse to plan
+ * simply because their own interrupted run has left the cluster in an intermediate state.
+ */
 const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 
-/** A command with a longer time limit installs or copies something, and may outlive its run. */
+/**
+ * We assume that a command with a longer timeout than this installs or copies something.
+ * Such a command may still be running on the host after runbook was interrupted.
+ */
 const SHORT_COMMAND_SECONDS = 600
 
 const losesData = (step: Step): boolean => Boolean(getEffects(step).restores ?? getEffects(step).givesUp)
 
-/** Returns the run's first step that drops members or restores a backup, unless that step is already done. */
+/**
+ * Returns the plan's first destructive step, which removes cluster members or restores a backup.
+ * Returns undefined if that step has already finished, or if the run is a `runbook apply`.
+ */
 export function findNextLoss({ steps }: Plan, work: UnfinishedWork): Step | undefined {
   const first = steps.find(losesData)
   return work.verb !== 'apply' && first && work.steps.includes(first) ? first : undefined
@@ -55,7 +71,8 @@ export function explainChangedTarget(
   const step = findNextLoss(plan, work)
   if (!step || !newPlan) return undefined
   const isStillPlanned = newPlan.refusal === undefined && newPlan.plan.steps.some(({ id }) => id === step.id)
-  // The step's own work may be the reason why a new plan differs, unless a lost host is back.
+  // If the step has already started or taken effect, that by itself can explain why a new plan no longer has the step.
+  // This explanation does not hold if a host that the run treated as lost has come back.
   const mayHaveActed = work.begun.includes(step) || isGoalMet(step, newPlan.facts)
   const isLostHostBack = plan.without?.hosts.some(host => !newPlan.plan.without?.hosts.includes(host))
   if (isStillPlanned || (mayHaveActed && !isLostHostBack)) return undefined
@@ -67,8 +84,8 @@ export function explainWhyRunShouldNotResume(
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,
 ): string | undefined {
-  // Half-done steps are no excuse here: the old plan could start a service without its data,
-  // or back up that empty state as sound.
+  // Do not resume after an application has lost data, even if a half-finished step might explain the loss.
+  // The old plan could start the service without its data, or back up the empty state as a good backup.
   const isPlannableHalfway = VERBS_PLANNABLE_FROM_ANY_STATE.includes(work.verb)
   const wouldNewRunNoticeDataLoss = isPlannableHalfway && hasApplicationLostData(diagnosis)
   if (wouldNewRunNoticeDataLoss)
@@ -104,7 +121,10 @@ function explainHowStepsDiffer(work: UnfinishedWork, neededNow: Steps, halfDone:
   return explainChangedWaitCondition(work, neededNow) ?? explainUnannouncedDowntime(work, neededNow)
 }
 
-/** True if a half-done step may be the reason for what a new plan finds: its member is down, or it runs an installer. */
+/**
+ * True if an interrupted step may still be affecting the cluster, and so may explain why a new plan differs.
+ * That is the case if the service that the step took down may still be down, or if the step runs a long installer.
+ */
 function mayStillDisruptCluster(halfDoneStep: Step, facts: Facts): boolean {
   const mayHold = (check: Check): boolean => !contradictsExpectedJson(check.is, facts.get(factKey(check)))
   const mayOutageLast = halfDoneStep.during.some(mayHold)
@@ -118,8 +138,9 @@ function runsLongInstaller({ kind, during: outageChecks, lane: installerLock, ru
 }
 
 /**
- * True if a newly needed step may only be caused by a half-done step: it runs on the same host, or changes the same product on
- * another host that the half-done step affects.
+ * A new plan may have a step (`due`) that the interrupted run lacks. Returns true if that step may be needed just because another
+ * step was left half done. We assume so if both steps run on the same host. We also assume so if both steps change the same
+ * product, such as DTR, and the half-done step affects the new step's host.
  */
 function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
   const getProduct = (step: Step) => step.kind.split('.')[0]
@@ -128,8 +149,8 @@ function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
 }
 
 /**
- * Lists the built-in steps that have work to do.
- * For custom steps the journal decides, since a later step may undo an earlier one.
+ * Lists the built-in steps of a new plan that would change something. User-defined steps are left out, because a later step may
+ * undo an earlier step, which then looks unfinished. For user-defined steps, we rely on the run's log instead.
  */
 function listBuiltInStepsWithWork({ plan, facts }: NewPlan): readonly Step[] {
   const forecast = forecastPlan(plan, facts)
@@ -147,7 +168,10 @@ function explainMissingStep(work: UnfinishedWork, neededNow: Steps, halfDone: St
   return missing && `the run lacks a step that is needed now: ${missing.title}`
 }
 
-/** Compares only the steps that wait. The goals of other steps shrink as earlier work gets done, so they may differ anyway. */
+/**
+ * Reports a step that would wait for a different condition in a new plan than in the interrupted run. Only steps that do nothing
+ * but wait are compared. Other steps get fewer postconditions as earlier work is completed, so a difference means nothing there.
+ */
 function explainChangedWaitCondition(work: UnfinishedWork, neededNow: Steps): string | undefined {
   const oldWaits = new Map(work.steps.filter(onlyWaits).map(({ id, goal }) => [id, canonicalJson(goal)]))
   const changed = neededNow.find(
@@ -157,7 +181,8 @@ function explainChangedWaitCondition(work: UnfinishedWork, neededNow: Steps): st
 }
 
 /**
- * `resume` shows no plan, so nobody would be warned of downtime that has become necessary since, such as after a secret rotation.
+ * Reports a step that was harmless when the run was planned but would now cause downtime, such as after a secret was rotated.
+ * `runbook resume` does not display the plan again, so the user would get no warning of that downtime.
  */
 function explainUnannouncedDowntime(work: UnfinishedWork, neededNow: Steps): string | undefined {
   const harmless = new Set(work.steps.filter(({ risk }) => risk === 'none').map(({ id }) => id))
@@ -165,7 +190,10 @@ function explainUnannouncedDowntime(work: UnfinishedWork, neededNow: Steps): str
   return step && `this step would now interrupt clients, which its plan did not say: ${step.title}`
 }
 
-/** Fallback for when the new plan shows no conflict: the run needs a stopped Docker Engine that it never starts. */
+/**
+ * Reports a host on which the remaining steps need Docker, but where Docker is stopped and no remaining step starts it.
+ * This check is a fallback for when the comparison with a new plan has found no problem.
+ */
 function explainEngineLeftStopped(work: UnfinishedWork, diagnosis: Diagnosis): string | undefined {
   const { steps, begun: stepsUnderWay } = work
   const startSteps = steps.filter(step => step.kind === 'docker.start')

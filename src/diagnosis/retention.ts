@@ -1,4 +1,4 @@
-/** Decides which backup sets `backup.keep` no longer wants. */
+/** Decides which old backups to delete, according to the playbook's `backup.keep` setting. */
 import type { Retention } from '../playbook/topology.ts'
 import { isSoundBackup, type ListedBackup, listBackupsWithLastPassedTrial } from './soundBackups.ts'
 
@@ -14,8 +14,9 @@ const PERIODS = {
 }
 
 /**
- * Lists the backups to delete. Only sound backups count for `keep`. A flawed one is kept as long as the sound one before it,
- * since it may have newer data. For each of `dataNames`, the last backup that passed a test restore is always kept.
+ * Lists the backups to delete. Only good backups count towards `keep`. A damaged or otherwise flawed backup may still have newer
+ * data than the good backup before it, so it is kept for as long as that good backup is. For each volume or service in
+ * `dataNames`, the newest backup that passed a test restore is always kept.
  * @param newestFirst the backups of one cluster
  */
 export function listExpiredBackups<Backup extends ListedBackup>(
@@ -39,7 +40,9 @@ export function listExpiredBackups<Backup extends ListedBackup>(
   return newestFirst.filter(backupSet => !backupsToKeep.includes(backupSet))
 }
 
-/** Selects the sound sets to keep. `hasEnoughBackups` is true if there are as many as `keep` asks for. */
+/**
+ * Selects the good backups to keep. In the result, `hasEnoughBackups` is true if there are as many backups as `keep` asks for.
+ */
 function selectRetained<Backup extends ListedBackup>(newestFirst: readonly Backup[], keep: Retention) {
   if (typeof keep === 'number')
     return { retained: newestFirst.slice(0, keep), hasEnoughBackups: newestFirst.length >= keep }

@@ -7,8 +7,9 @@ import type { ClusterRecord } from './record.ts'
 import { readRegistryMembers } from './registry.ts'
 
 /**
- * Registry members that were declared lost may come back and be the only ones that serve clients. `apply` is then allowed, since
- * it may be the only way to bring up a new member. After that, `status` reports the old members, and `repair` stops them.
+ * A registry host that was declared lost may come back, which normally causes errors that block `runbook apply`. If the returned
+ * hosts are the only hosts that serve clients, we downgrade those errors to warnings, because `runbook apply` may be the only way
+ * to bring up a new host. Afterwards, `runbook status` reports the old hosts, and `runbook repair` stops them.
  */
 export function tolerateReturnedMembers(
   findings: readonly Finding[],

@@ -1,7 +1,9 @@
 import type { AdvisedCommand } from '../plan/advisedCommand.ts'
 import type { HostName } from '../plan/step.ts'
 
-/** The reasons for which a run needs a new plan, in the order in which they are reported. */
+/**
+ * The reasons why an interrupted run cannot simply be resumed and must be planned again. If several apply, the first is reported.
+ */
 const OUTDATING_CAUSES = [
   'unstarted',
   'otherVersion',
@@ -15,8 +17,8 @@ type OutdatingCause = (typeof OUTDATING_CAUSES)[number]
 type OtherSign = 'running' | 'unreadable' | 'withoutCopy' | 'replaced' | 'finished' | 'givenUp' | 'lostData'
 
 /**
- * The evidence about a run from its folder and its hosts. Each string describes what was seen, and is only printed.
- * An undefined entry was not seen, or was not checked.
+ * What we have found out about an unfinished run, from its local folder and from the hosts. Each string field is set if the
+ * condition was observed, and holds a message for the user. It is undefined if the condition was not observed or not checked.
  */
 export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: string | undefined } & {
   readonly drill?: { readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
@@ -24,11 +26,14 @@ export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: stri
   readonly newerCopy?: { readonly host: HostName; readonly why: string } | undefined
   /** The hosts that the run must lock, and that do not answer. */
   readonly silentHosts?: readonly HostName[]
-  /** Whether a fresh plan for the run's command would be accepted. Undefined if none was made, or the result is unknown. */
+  /** True if planning the run's command again gives a plan without errors. Undefined if we have not tried, or could not tell. */
   readonly isNewPlanAccepted?: boolean | undefined
   /** True if a new plan would repeat custom steps that the run has finished, or may have. */
   readonly hasWorkToKeep?: boolean
-  /** Set for a restore of named volumes or of a service, which replaces their data whether it is lost or not. */
+  /**
+   * Set if the run is a `runbook restore --volume` or `--service`, which overwrites the data even if it is not lost.
+   * `isDataBack` is true once all that data has been restored.
+   */
   readonly namedRestore?: { readonly isDataBack: boolean }
 }
 
@@ -50,7 +55,7 @@ export function judgeRun(evidence: RunEvidence): RunState {
   if (evidence.running !== undefined) return { is: 'running', why: evidence.running }
   if (evidence.drill) return { is: 'drill', ...evidence.drill, why: 'it is a drill' }
   if (evidence.unreadable !== undefined) return { is: 'unknown', why: evidence.unreadable }
-  // A host that does not answer may have the only copy.
+  // We found no copy of the run's log. If a host is unreachable, it may have the only copy, so wait for that host.
   if (evidence.withoutCopy !== undefined)
     return hosts.length > 0 ? waiting : { is: 'withoutCopy', why: evidence.withoutCopy }
   if (evidence.replaced !== undefined) return { is: 'replaced', why: evidence.replaced }
@@ -70,7 +75,10 @@ export function judgeRun(evidence: RunEvidence): RunState {
   return { is: 'resumable', why: 'it can continue where it stopped' }
 }
 
-/** True if the run or a later one may have brought the data back, so that a new plan would drop what clients have written since. */
+/**
+ * True if the requested data may already have been restored, by this run or a later run.
+ * Restoring it again with a new plan would discard everything that clients have written since.
+ */
 function mayRestoreTwice({ namedRestore, overtaken }: RunEvidence): boolean {
   return namedRestore !== undefined && (namedRestore.isDataBack || overtaken !== undefined)
 }

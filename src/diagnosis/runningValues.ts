@@ -1,4 +1,7 @@
-/** The values that the running members report. They take precedence over those in the record and the playbook. */
+/**
+ * Reads settings, such as versions and ports, from the running services. For repairs and backups, these live values take
+ * precedence over both the playbook and the settings that runbook stored on the hosts.
+ */
 import { getProperty } from '../os/text.ts'
 import { type Facts, lookUpAnswer, factKey } from '../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
@@ -31,8 +34,8 @@ export function listRunningVersions({ ucp, dtr }: Topology, facts: Facts) {
 }
 
 /**
- * Removes the two pending changes that even a baseline can have, and that only `apply` may make: the rest of a UCP upgrade,
- * and a migration of the images.
+ * Removes two changes from the configuration that a repair or backup works with, because only `runbook apply` may make them:
+ * finishing a half-done UCP upgrade, and moving the images to a new storage.
  */
 export const withoutWaitingChanges = cacheByPair((topology: Topology, facts: Facts): Topology => {
   const { ucp, dtr, registry } = topology
@@ -47,7 +50,8 @@ export const withoutWaitingChanges = cacheByPair((topology: Topology, facts: Fac
 })
 
 /**
- * Pretends that every installed engine has the playbook's version, so that the plan neither upgrades one nor is refused for one.
+ * Returns a copy of the query results in which every installed Docker Engine appears to have the playbook's version.
+ * A plan made from this copy does not upgrade any engine, and is not refused because an engine has the wrong version.
  */
 export const withEnginesAsWanted = cacheByPair((topology: Topology, facts: Facts): Facts => {
   const outdated = topology.docker.hosts.flatMap(host => {
@@ -59,7 +63,7 @@ export const withEnginesAsWanted = cacheByPair((topology: Topology, facts: Facts
   return outdated.length === 0 ? facts : new Map([...facts, ...outdated])
 })
 
-/** Returns the HTTPS port of each host whose running replica listens on another one than the topology says. */
+/** Finds the DTR replicas that listen on a different HTTPS port than configured. Returns a map from host to actual port. */
 export function findOtherReplicaPorts({ dtr }: Topology, facts: Facts): ReadonlyMap<HostName, number> {
   const ports = (dtr?.replicas ?? []).flatMap(replica => {
     const port = lookUpAnswer(dtrReplicaQuery(replica), facts)?.[replica.id]?.httpsPort
@@ -69,19 +73,23 @@ export function findOtherReplicaPorts({ dtr }: Topology, facts: Facts): Readonly
 }
 
 /**
- * Queries the open-source registry's members at the baseline's port and version.
- * If the playbook edits either, its own plan has not made these queries.
+ * Lists the queries that check the open-source registry on each host, using the port and version that were last applied. If the
+ * user has since edited the port or version, the playbook's own queries use the new values, so these extra queries are needed.
  */
 export function listClashQueries({ registry }: Topology): readonly FactRef[] {
   return registry?.hosts.map(host => registryMemberQuery(registry, host)) ?? []
 }
 
-/** Lists the keys in which serving members of the open registry differ so much that no new member could serve beside them. */
+/**
+ * Lists the playbook keys, such as 'registry.secret', that were edited in a way that is incompatible with the running registry.
+ * A new registry host with the edited settings could not serve alongside the existing hosts.
+ */
 export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
   if (!registry) return []
   const members = listRegistryHostsInRestartOrder(topology, registry, facts)
-  // Once one member has the playbook's settings, the others count as outdated, and a repair updates them.
+  // If some host already runs with the playbook's settings, the edit is being rolled out.
+  // The remaining hosts then count as outdated and a repair updates them, so the edit blocks nothing.
   const isEditAlreadyRollingOut = members.some(({ state }) => state === 'done')
   if (isEditAlreadyRollingOut || findLostStorage(topology, facts)) return []
   const serving = members.filter(({ state }) => state === 'serving')

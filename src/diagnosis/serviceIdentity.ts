@@ -15,15 +15,21 @@ export interface Agreement {
    * - 'gone': all members answered, and none has the saved id.
    */
   readonly is: 'agreed' | 'split' | 'other' | 'gone'
-  /** Set if the member lists show more clusters than the ids do. */
+  /** True if members report the same cluster id, but their member lists show that they have split into separate clusters. */
   readonly isSplitDespiteSameId?: true
-  /** The hosts of each cluster that is seen. */
+  /** The hosts, grouped by the cluster that they belong to. There is more than one group if the service has split. */
   readonly sides: readonly (readonly HostName[])[]
-  /** The hosts that have the saved id. If the member lists show a split, only those in the majority partition. */
+  /**
+   * The hosts whose cluster id equals the id that runbook saved earlier.
+   * If the member lists show a split, this is further limited to the hosts on the majority side.
+   */
   readonly trustedHosts: readonly HostName[]
-  /** The id of the first member that has one. */
+  /** The cluster id that the members report now. If they disagree, this is the first id that was reported. */
   readonly observedId: string | undefined
-  /** The most recently saved id. A host that was off during a restore has saved an older one. */
+  /**
+   * The cluster id that runbook most recently saved on any host.
+   * Hosts can differ: a host that was off during a restore still has the previous id.
+   */
   readonly notedId: string | undefined
 }
 
@@ -46,8 +52,8 @@ function isKnownToHaveNoData(service: CustomService, member: ServiceMember, fact
   const isUninstalled = health === null
   const hasIdCommandFailed = id === UNKNOWN_ID
   if (hasIdCommandFailed) return isUninstalled
-  // A healthy member that prints no id is either empty or has a broken `identity` command.
-  // Only a saved id proves that the command works.
+  // If a healthy member prints no cluster id, either it has no data or the playbook's `identity` command is broken.
+  // We know that the command works only if it has produced an id before, which was then saved on the host.
   const mayIdCommandBeBroken = health?.healthy && !idSavedEarlier
   return id === ID_OF_EMPTY_MEMBER && !mayIdCommandBeBroken
 }
@@ -64,7 +70,8 @@ export function compareClusters(service: CustomService, facts: Facts): Agreement
   const hostsById = new Map(clusters.map(([id, side]) => [id, side.map(({ host }) => host)]))
   const notedHosts = notedId === undefined ? [] : (hostsById.get(notedId) ?? [])
   const ids = { notedId, observedId: clusters[0]?.[0] }
-  // A member that is bootstrapped by hand keeps its data, and so its id. Only the member lists show that split.
+  // If someone forces a member to start a new cluster by hand, the member keeps its data and therefore its cluster id.
+  // Such a split cannot be seen in the ids, so compare the member lists too.
   const sidesByList = groupHostsIntoSplitBrainPartitions(service, facts)
   if (sidesByList.length > Math.max(1, hostsById.size)) {
     const majority = sidesByList.find(side => side.length > service.members.length / 2) ?? []
@@ -80,7 +87,10 @@ export function compareClusters(service: CustomService, facts: Facts): Agreement
   return { ...observed, is: sides.length === 0 ? 'agreed' : 'other' }
 }
 
-/** Says how the members disagree, to follow the name of their service. */
+/**
+ * Describes what is wrong with a service's cluster, as a phrase that follows the service's name, such as 'is split into 2
+ * clusters'. Returns undefined if nothing is wrong.
+ */
 export function explainDisagreement({ is, sides }: Agreement): string | undefined {
   const hostLists = sides.map(hosts => hosts.join(', '))
   if (is === 'agreed') return undefined
@@ -90,7 +100,7 @@ export function explainDisagreement({ is, sides }: Agreement): string | undefine
     : `is another cluster than the one that was applied, on ${hostLists.join()}`
 }
 
-/** Lists the hosts of all clusters except the trusted one. */
+/** Lists the hosts that belong to the wrong cluster, which is any cluster that contains none of the `trustedHosts`. */
 export function listHostsOfOtherClusters({ is, sides, trustedHosts }: Agreement): readonly HostName[] {
   return is === 'agreed' ? [] : sides.filter(side => !side.some(host => trustedHosts.includes(host))).flat()
 }

@@ -17,8 +17,8 @@ export function includesMember(listedNames: readonly string[], member: ServiceMe
 }
 
 /**
- * Reads the member lists of the healthy members.
- * A list that omits its own member must use other names than the playbook, and is ignored.
+ * Returns the member list that each healthy member of the service prints. If a member does not appear in its own list, the
+ * service must be using different names than the playbook does, so that list is ignored.
  */
 export function readMemberLists(service: CustomService, facts: Facts): readonly MemberList[] {
   if (!hasCommand(service, 'members.list')) return []
@@ -29,15 +29,19 @@ export function readMemberLists(service: CustomService, facts: Facts): readonly 
 }
 
 /**
- * True if `list` lacks the other member, and most of that member's list. Hosts do not answer at the same moment,
- * so a smaller difference may be a member that restarts or joins.
+ * Compares the member lists that two members have printed. Returns true if `list` omits the second member, and also more than
+ * half of the names in the second member's list. We tolerate smaller differences because the hosts are not queried at the same
+ * moment, and a member may be restarting or joining.
  */
 function omitsMostOfOtherList(list: MemberList, other: MemberList): boolean {
   const missing = other.listedNames.filter(name => !list.listedNames.includes(name))
   return !includesMember(list.listedNames, other.member) && missing.length > other.listedNames.length / 2
 }
 
-/** False if either list omits most of the other, since etcd goes on listing a member that was forced out. */
+/**
+ * True if two member lists seem to describe the same cluster. The lists are compared in both directions, because a split may show
+ * in only one of them: etcd goes on listing a member that was forced out.
+ */
 function areOfSameCluster(a: MemberList, b: MemberList): boolean {
   return !omitsMostOfOtherList(a, b) && !omitsMostOfOtherList(b, a)
 }

@@ -18,7 +18,7 @@ import type { Group, GroupMember } from './nextMove.ts'
 export interface FormerMember {
   /** The name or address under which the service lists it. */
   readonly word: string
-  /** Set if its host is still in the playbook. */
+  /** The member's host, if that host is still in the playbook for some other purpose. */
   readonly host?: HostName
   readonly running?: Check
   /** True if its unit is seen to run. */
@@ -26,7 +26,7 @@ export interface FormerMember {
 }
 
 export interface Membership {
-  /** The healthy member whose list this is. */
+  /** The healthy member from which the service's member list was read. */
   readonly peer: ServiceMember
   readonly former: readonly FormerMember[]
   /** The members that the service does not list yet. */
@@ -93,8 +93,8 @@ function isSeenWithoutData(service: CustomService, member: ServiceMember, facts:
 }
 
 /**
- * Reads a custom service's members as a group.
- * If no healthy member gives a member list, all count as listed, except empty replacements of machines that were declared lost.
+ * Returns the state of each member of a service under `services:`. The service's own member list normally says which hosts have
+ * joined. If no such list is available, we assume that all hosts have joined, except for empty hosts that replace a lost machine.
  */
 export function readServiceMembers(
   service: CustomService,

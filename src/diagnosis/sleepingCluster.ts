@@ -39,7 +39,8 @@ export function isClusterAsleep(context: RecoveryContext): boolean {
 
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
-  // Only a running engine shows whether a node still has an application's data, also if it is in no swarm.
+  // To see whether a node still has its volumes, we need Docker to be running.
+  // So start Docker on the hosts that should have a backed-up volume, even if they are no longer in a swarm.
   const volumeHosts = listHostsOfBackedUpVolumes(topology, facts)
   const emptyVolumeHosts = topology.docker.hosts.filter(
     host => volumeHosts.includes(host) && isEngineStoppedWithEmptyDisk(facts, host),
@@ -61,14 +62,15 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
       (engine.manager ? swarm.voters.includes(engine.host) : findReplicasOnStoppedHost(engine).length > 0),
   )
   if (!spec || stoppedHosts.length === 0) return []
-  // All managers have lost their state, and the restore must see the volumes on the surviving workers.
+  // If all managers have lost their swarm state, the cluster must be restored.
+  // The restore needs to see which volumes still exist on the workers, so Docker has to be started there.
   const mayHideVolumes =
     listTrackedVolumes(topology).some(({ decision }) => isBackedUp(decision)) &&
     spec.managers.every(host => lacksManagerState(topology, facts, host))
   if (swarm.withLeader.length === 0)
     return mayHideVolumes || stoppedHosts.some(one => one.manager || !one.readable) ? stoppedHosts : []
-  // An upgrade or a replica's removal begins with a backup, which needs all managers.
-  // No other step starts a manager that has left the playbook.
+  // Upgrades and the removal of a DTR replica begin with a backup, which needs all managers to be running. That includes managers
+  // that were deleted from the playbook. No other step would start Docker on those hosts, so it has to be started here.
   const hasFormerManager = stoppedHosts.some(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
@@ -87,7 +89,8 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     ({ host, manager, readable }) =>
       readable && !manager && nodeHosts.includes(host) && !swarmHostnames.includes(host),
   )
-  // If a site has come back with managers that the swarm dropped, its engines stay off. `site-rejoin` starts them one by one.
+  // A lost data centre may come back with managers that the swarm has since removed.
+  // In that case, leave Docker stopped on its hosts. The `site-rejoin` recovery starts them one at a time.
   const isSiteBack = spec.managers.some(
     host =>
       isEngineStopped(facts, host) &&
@@ -145,8 +148,8 @@ function isRemovedFromDtr(topology: Topology, facts: Facts, replicaId: string): 
 }
 
 /**
- * Lists the replicas that could work if started: they are complete, were not removed,
- * and their hosts are in a swarm with a leader.
+ * Lists the DTR replicas that could work if they were started: they have all their containers, DTR has not removed them, and
+ * their hosts are in the swarm. Returns an empty list if too few managers are left for the swarm to elect a leader.
  */
 export function listUsableReplicas(context: RecoveryContext): readonly FoundReplica[] {
   const { facts, lost } = context

@@ -1,4 +1,7 @@
-/** Tells whether a backup set's copy of some data is sound: complete, and neither marked nor damaged. */
+/**
+ * Decides whether a backup is good enough to restore from.
+ * A "sound" backup is complete and undamaged, shows no sign of data loss, and has not failed a test restore.
+ */
 
 import type { Assessment, Mark } from '../products/backupSets/assessment.ts'
 import { type BackupSet, type StoredDataPart, namePartFile } from '../products/backupSets/backupSet.ts'
@@ -7,7 +10,7 @@ import { type Trials, describeFailedTrial, hasRestoreTrialPassed } from '../prod
 import { formatCount } from '../products/inventory/inventory.ts'
 import { isBackupOf } from './backupOwner.ts'
 
-/** A set as the store lists it. Lists of sets are sorted newest first. */
+/** One backup in the backup store. Arrays of these backups are always sorted newest first. */
 export interface ListedBackup {
   readonly name: string
   /** Contents of set.json. Absent if that file is missing or invalid. */
@@ -16,11 +19,14 @@ export interface ListedBackup {
   /** Reasons why the backup set is incomplete. Empty for a complete backup. */
   readonly missing: readonly string[]
   /**
-   * Set if the store cannot serve one of the backup's files.
-   * If that is a metadata file, `set` is absent, and `keptAt` may be later than the real time.
+   * Set if one of the backup's files cannot be read from the backup store. If the unreadable file holds the backup's metadata,
+   * the `set` field is undefined, and `keptAt` may be later than the time at which the backup was really made.
    */
   readonly unreadable?: { readonly reason: string; readonly help: string; readonly isArchived: boolean }
-  /** Absent if the backup set was not assessed yet, or has neither an inventory nor data. */
+  /**
+   * The result of checking this backup for signs of data loss. Undefined if the check has not run yet, or if the backup has
+   * nothing to check: no list of image tags, and no application data.
+   */
   readonly assessment?: Assessment
   readonly damage: Damage
   readonly trials: Trials
@@ -28,16 +34,18 @@ export interface ListedBackup {
   readonly keptAt?: string
   /** Set if the backup was made by a cluster that had already been replaced: the time of that takeover. */
   readonly replacedAt?: string
-  /** The clusters that this backup's cluster had replaced. */
+  /** If this backup's cluster was created by a restore, the ids of the old clusters that it replaced. */
   readonly predecessors?: readonly string[]
-  /** True for the one set that a person has chosen, as by `repair --restore`. */
+  /** True if the user has explicitly chosen this backup, for example with `runbook repair --restore`. */
   readonly isNamed?: true
 }
 
 /** The volumes and services that a restore has to bring back, by the names of their backup parts. */
 export interface WantedData {
   readonly parts: readonly string[]
-  /** True if nothing else is restored, so that the backup set's other files may be damaged. */
+  /**
+   * True if only this data is restored, rather than the whole cluster. Damage to the backup's other files then does not matter.
+   */
   readonly isAlone?: boolean
   /** True if the restore has to bring back images too. */
   readonly hasImages?: boolean
@@ -50,8 +58,8 @@ const explainDataLossShownBy = ({ assessment }: ListedBackup): string | undefine
 export const isMarked = (backupSet: ListedBackup): boolean => explainDataLossShownBy(backupSet) !== undefined
 
 /**
- * True if the backup was made by a cluster that had been replaced, and the user has not named it.
- * It is never restored by default.
+ * True if the backup was made by an old cluster after that cluster had been replaced, and the user has not asked for this backup.
+ * Such a backup is restored only on explicit request.
  */
 export const mustBeNamed = ({ replacedAt, isNamed }: ListedBackup): boolean =>
   replacedAt !== undefined && !isNamed
@@ -63,7 +71,8 @@ export function findUnreadableNewerBackup<Backup extends ListedBackup>(
 ): Backup | undefined {
   const mayBeNewer = ({ keptAt, unreadable }: Backup): boolean => {
     if (!chosen?.set) return true
-    // Stores move old files to archive storage, so an archived backup without a date is older than any readable one.
+    // Backup stores move old files to archive storage, from where they cannot be read directly.
+    // So if a backup has no readable date because it is archived, assume that it is older than every readable backup.
     if (keptAt === undefined) return !unreadable?.isArchived
     return !(Date.parse(keptAt) < Date.parse(chosen.keptAt ?? ''))
   }
@@ -88,19 +97,23 @@ export function explainFailedRestoreTrial(
 export const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
   !showsDataLossOf(backupSet, parts) && explainFailedRestoreTrial(backupSet, parts) === undefined
 
-/** Returns what speaks against restoring the wanted data, by default everything, from a backup set. */
+/**
+ * Returns the reason why a backup should not be restored, or undefined if it is good.
+ * If `wanted` is given, damage and failed test restores count only if they affect that data.
+ */
 export function explainFlaw(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
   const defect = explainDamage(backupSet, wanted) ?? explainFailedRestoreTrial(backupSet, wanted?.parts)
   return defect ?? explainDataLossShownBy(backupSet)
 }
 
-/** True for a complete backup set that is neither marked nor damaged, and has failed no trial. */
+/** True if the backup is complete and undamaged, shows no sign of data loss, and has not failed a test restore. */
 export function isSoundBackup(backupSet: ListedBackup): boolean {
   return backupSet.missing.length === 0 && explainFlaw(backupSet) === undefined
 }
 
 /**
- * Lists, for each volume and service, the newest backup that passed a test restore and whose copy is neither marked nor damaged.
+ * For each volume or service, finds the newest backup in which that data has passed a test restore, is undamaged,
+ * and shows no sign of data loss.
  */
 export function listBackupsWithLastPassedTrial<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
@@ -132,8 +145,9 @@ export function explainDamage(backupSet: ListedBackup, wanted?: WantedData): str
 }
 
 /**
- * Lists the signs of data loss in a new backup, by comparing each volume and service with its last unmarked copy.
- * @param declaredParts the parts that the playbook wants in each backup
+ * Lists the signs of data loss in a new backup, such as a volume that is missing or has shrunk.
+ * Each volume and service is compared with the newest earlier backup that showed no loss of that data.
+ * @param declaredParts the names of the volumes and services that the playbook backs up
  */
 export function listMarks(
   { set: backupSet, data }: ListedBackup,
@@ -147,7 +161,8 @@ export function listMarks(
         !(older.assessment?.marks ? showsDataLossOf(older, [part]) : isMarked(older)),
     )
     const ofSameSwarm = unmarked.filter(older => isBackupOf(backupSet, older.set, 'swarm'))
-    // A reinstalled swarm is expected to have the previous swarm's data, unless that was deleted on purpose by a reset.
+    // If this swarm has no earlier backups, it may have been reinstalled, and should have the data of the previous swarm with the
+    // same name. That does not apply after `runbook reset`, which deletes the data on purpose.
     if (ofSameSwarm.length > 0 || backupSet?.swarm.followsReset) return ofSameSwarm
     return unmarked.filter(older => isBackupOf(backupSet, older.set, 'name'))
   }
@@ -167,7 +182,7 @@ export function listMarks(
   return [...ofAbsentParts, ...ofCopies]
 }
 
-/** Reports a part that has shrunk to less than a tenth of its size in the newest of the earlier backups. */
+/** Returns a message if a volume or service has shrunk to less than a tenth of the size that it had in the previous backup. */
 export function explainShrinking(
   part: StoredDataPart,
   earlierBackups: readonly ListedBackup[],

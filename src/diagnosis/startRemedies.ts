@@ -1,4 +1,4 @@
-/** The remedies for what is stopped, and for the drained or paused nodes that keep it from starting. */
+/** The advice that `runbook status` gives on starting a stopped cluster, and on reactivating drained or paused swarm nodes. */
 import { isDtrGone } from './conditions.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Remedy } from './remedy.ts'
@@ -11,9 +11,12 @@ export function describeStart(d: Diagnosis): string {
   return `${hosts.length > 0 ? `make ${hosts.join(', ')} active in the swarm, then ` : ''}start what is stopped`
 }
 
-/** If a drained or paused node blocks no replica, it may still be under maintenance, so no repair activates it. */
+/**
+ * A drained or paused node may still be under maintenance.
+ * So unless the node keeps a DTR replica from starting, runbook does not reactivate it, and just tells the user how to do that.
+ */
 export const activateAfterMaintenance: Remedy = {
-  // An unfinished edit, such as an upgrade of the engines, may have drained the node, and has advice of its own.
+  // A half-applied playbook edit, such as a Docker upgrade, may have drained the node. That case gets different advice.
   when: d => d.edit === undefined && d.closedNodes.length > listNodesBlockingReplicas(d).length,
   say(d) {
     const nodes = d.closedNodes.filter(({ replica }) => replica !== 'blocked')

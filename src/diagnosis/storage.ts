@@ -11,7 +11,10 @@ import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import { findLostStorage } from './lostStorage.ts'
 
-/** Skips hosts without a replica yet, which may just lack the storage client. */
+/**
+ * True if the shared storage fails on a host that has a DTR replica. Hosts without a replica are ignored, because they may fail
+ * simply because the storage client, such as the NFS tools, is not installed yet.
+ */
 function isStorageBrokenOnReplicaHost(topology: Topology, facts: Facts): boolean {
   const failures = storageStatus(topology, facts).filter(({ state }) => state === 'degraded')
   return failures.some(({ host, detail }) => {

@@ -1,4 +1,7 @@
-/** The rows of remedies.ts for a failed storage that the playbook replaces, and for a member that has lost its mount. */
+/**
+ * The advice that `runbook status` gives when the registry's storage has failed and the playbook names a new storage, or when a
+ * registry host has lost its mount of the shared storage.
+ */
 import type { Diagnosis } from './diagnosis.ts'
 import type { Remedy } from './remedy.ts'
 import { listWanted } from './nextMove.ts'
@@ -29,7 +32,10 @@ export function listRemediesForLostStorage(bringDataBack: Omit<Remedy, 'when'>):
 
 const nameHosts = (faults: readonly ShareFault[]): string => faults.map(({ host }) => host).join(', ')
 
-/** A replica cannot return to a swarm without a leader, so that is rebuilt first. */
+/**
+ * A DTR replica cannot be put back into service while the swarm has no leader.
+ * So postpone mount repairs until the swarm is rebuilt.
+ */
 const listShareFaultsToRepair = ({ shareFaults = [], swarm }: Diagnosis) =>
   swarm === 'lost' ? [] : shareFaults
 const listUnmountable = (d: Diagnosis) => listShareFaultsToRepair(d).filter(fault => fault.needsPerson)
@@ -50,7 +56,10 @@ function describeShareRepair(d: Diagnosis): string {
   return new Intl.ListFormat('en').format(tasks.filter(task => task !== ''))
 }
 
-/** These rows must come first: the later ones would start the member again without its shared storage. */
+/**
+ * The advice for a registry host that has lost its mount of the shared storage.
+ * It must rank above the general repairs, which would restart the registry on that host with the storage still unmounted.
+ */
 export const remediesForLostShare: readonly Remedy[] = [
   {
     when: d => listShareFaultsToRepair(d).length > 0,

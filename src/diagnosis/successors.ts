@@ -1,6 +1,7 @@
 /**
- * A successor is a host in the playbook that replaces a machine of the cluster. Once the operator declares that machine lost, the
- * record notes it, and the baseline has the successor instead. The usual repair stages then set the successor up.
+ * Handles the replacement of a dead machine by a new host in the playbook, which is called its successor. When the user declares
+ * the old machine lost, runbook stores that on the hosts. From then on, the expected configuration has the successor in place of
+ * the old machine, so a normal `runbook repair` sets the successor up.
  */
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { getProperty } from '../os/text.ts'
@@ -39,7 +40,8 @@ export function listReplacedMachines(
     const namesake = wantedByName.get(old.name)
     return !namesake || !hasSameAddress(namesake, old)
   })
-  // A host that has kept its name or its address is the same machine, unless it is empty.
+  // If only a host's name or only its address has changed, we treat it as the same machine.
+  // The exception is a host with nothing installed on it, which must be a new machine.
   const isSame = (old: Machine, host: Machine): boolean =>
     isSameMachine(old, host) ||
     ((old.name === host.name || hasSameAddress(old, host)) && !isWiped(topology, facts, host.name))
@@ -73,8 +75,9 @@ function listKnownMachines(topology: Topology, facts: Facts, record: ClusterReco
 }
 
 /**
- * Returns the machines of a record that lists none. Up to version 0.5.0, records have only host names, none for custom services,
- * and only the replica ids that the playbook set. Some addresses can be read from the swarm and the services.
+ * Reconstructs the list of machines for a cluster description that was stored by runbook 0.5.0 or earlier. Those versions stored
+ * only host names. They stored no hosts for `services:`, and only the replica ids that the playbook set explicitly. Some of the
+ * missing addresses can be read from the swarm's node list and from the services' member lists.
  */
 export function inferMachines(
   topology: Topology,
@@ -127,7 +130,10 @@ export function isUpInSwarm(topology: Topology, facts: Facts, { name, roles }: M
   return nodes.some(node => node.hostname === name && classifyNodeState(node) !== 'down')
 }
 
-/** Lists the machines that were given up since the last whole `apply`, unless the playbook has taken them back. */
+/**
+ * Lists the machines that were declared lost and replaced since the last full `runbook apply`.
+ * Skips any machine that the user has put back into the playbook.
+ */
 export function listSucceededMachines(
   topology: Topology,
   record: ClusterRecord | undefined,
@@ -140,16 +146,17 @@ export function listSucceededMachines(
 }
 
 /**
- * True if a baseline can omit the machine although it still works: it is a plain worker, so it has no vote and no load balancer
- * lists it, and no host reuses its name.
+ * True if a repair can safely ignore a machine that was deleted from the playbook but still works. This holds for a plain worker,
+ * which is in no quorum and behind no load balancer, provided that no other host in the playbook has taken its name.
  */
 export function canBeLeftAside({ hosts }: Topology, { name, roles }: Machine): boolean {
   return roles.join() === 'worker' && !hosts[name]
 }
 
 /**
- * Returns the record with each lost machine replaced by its successors.
- * Replacing a worker that still works is an edit, so that worker and its successor are both left out.
+ * Returns a copy of the stored cluster description in which each lost machine is swapped for its replacement hosts.
+ * Replacing a worker that still works is a job for `runbook apply` rather than a repair, so the copy omits both
+ * that worker and its replacement.
  */
 export function withSuccessors(
   record: ClusterRecord,
@@ -161,7 +168,7 @@ export function withSuccessors(
     old => canBeLeftAside(topology, old) && isUpInSwarm(topology, facts, old) !== false,
   )
   const successorsByName = new Map<string, readonly string[]>(leftAside.map(({ name }) => [name, []]))
-  // A successor may itself have been replaced.
+  // Go from newest to oldest, because a replacement host may itself have been lost and replaced later.
   for (const { name, successors } of listSucceededMachines(topology, record).toReversed())
     if (successors)
       successorsByName.set(
@@ -183,7 +190,8 @@ export function withRemovalOf(machines: readonly Machine[], topology: Topology, 
   if (machines.length === 0) return topology
   const { absent, dtr } = topology
   const spec = getClusterSpec(topology)
-  // If the replacement has the same name, the old node is removed like that of any reinstalled host, and is not listed here.
+  // Skip a dead node whose replacement has the same hostname.
+  // It looks like the old entry of a reinstalled host, and such entries are removed anyway.
   const nodes = (spec ? listSwarmNodes(spec, facts) : [])
     .filter(node => classifyNodeState(node) === 'down' && !topology.docker.hosts.includes(node.hostname))
     .map(({ hostname }) => hostname)

@@ -18,7 +18,8 @@ export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext
 }
 
 /**
- * Unreachable managers count: a leader that has lost its peers keeps answering for a few seconds, although nothing was rebuilt.
+ * Returns the swarm's manager if it has exactly one, as after `--force-new-cluster`. Unreachable managers are counted too.
+ * A leader that loses the other managers keeps answering for a few seconds, and must not be mistaken for a rebuilt swarm.
  */
 function findSoleManager(topology: Topology, facts: Facts): HostName | undefined {
   const { nodes } = diagnoseSwarm(topology, facts)
@@ -54,7 +55,10 @@ export function findManagerWithUnrepairedUcp(topology: Topology, facts: Facts): 
   return hasRepairBegun || doesEtcdMissOthers || areOthersDropped ? host : undefined
 }
 
-/** Returns the swarm's only manager if a quorum recovery has stopped half way: UCP is not repaired, or the others are listed as down. */
+/**
+ * Detects a recovery from quorum loss that was interrupted after the swarm had been rebuilt from one manager, and returns that
+ * manager. The signs are that UCP's databases are not repaired yet, or that the swarm still lists the other managers as down.
+ */
 export function findSurvivorOfUnfinishedRecovery({
   topology,
   facts,

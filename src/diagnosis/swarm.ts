@@ -36,7 +36,10 @@ export interface SwarmState {
   readonly withLeader: readonly HostName[]
   /** The swarm's node list. Empty without a leader. */
   readonly nodes: readonly Node[]
-  /** The swarm's managers as a running member knows them, whatever their role in the playbook. Empty if no member runs. */
+  /**
+   * The swarm's managers according to `docker info` on a running node, whatever roles the playbook gives these hosts.
+   * Empty if no node is running.
+   */
   readonly voters: readonly HostName[]
   /** The playbook's nodes that the swarm lists as down or not at all. Halted ones do not count. Empty without a leader. */
   readonly downNodes: readonly HostName[]
@@ -50,7 +53,9 @@ export interface SwarmState {
   readonly halted: readonly HostName[]
   /** The playbook's nodes that run in another swarm than the primary manager, or were removed from its swarm. */
   readonly foreign: readonly HostName[]
-  /** The playbook's nodes whose managers have all lost their state. */
+  /**
+   * The hosts that still consider themselves swarm nodes, although all the managers that they know have lost their swarm state.
+   */
   readonly orphans: readonly HostName[]
 }
 
@@ -82,14 +87,15 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
   const liveNodes = nodes.filter(node => classifyNodeState(node) !== 'down')
   const isDown = (host: HostName) =>
     nodes.length > 0 && !getHaltReason(facts, host) && !liveNodes.some(({ hostname }) => hostname === host)
-  // Without a leader there is no node list, so every host counts. The exception is a locked host that a running manager does not
-  // know: only managers can be locked, and managers know each other.
+  // Decides whether a host is still a member of this swarm. Without a leader, there is no node list, so we assume that it is. The
+  // exception is a locked host that a running manager does not list as a peer: only managers can be locked, and the managers of a
+  // swarm all know each other.
   const isCountedOn = (host: HostName): boolean =>
     nodes.length > 0
       ? nodes.some(({ hostname }) => hostname === host)
       : getHaltReason(facts, host) !== 'locked' || managerWitness === undefined || voters.includes(host)
-  // If a manager's own peer list cannot be compared, the other nodes' lists decide.
-  // A locked manager cannot be inspected, and is exempt.
+  // A manager's own list of managers is not always available for comparison. In that case, treat the manager as removed if a
+  // running node no longer lists it. Locked managers are skipped, because their state cannot be inspected.
   const isNoLongerVoter = (host: HostName): boolean =>
     voters.length > 0 &&
     !voters.includes(host) &&
@@ -137,7 +143,10 @@ function judgeQuorumIfNoLeaderIsSeen(managers: readonly HostName[], facts: Facts
   return haltedCount > 0 || isAnyUnableToAnswer ? 'unknown' : 'absent'
 }
 
-/** Returns those of the hosts that run in another swarm than `primary`, or were removed from its swarm. */
+/**
+ * Returns the hosts that are running as swarm nodes but do not belong to the swarm of the manager `primary`.
+ * They are either in a different swarm, or were removed from this swarm.
+ */
 export function findForeignNodes(
   hosts: readonly HostName[],
   primary: HostName,
@@ -165,7 +174,10 @@ function isSeenRunningInSomeSwarm(facts: Facts, host: HostName): boolean {
   return !couldNotTell && !isInNoSwarmOrStopped
 }
 
-/** A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes. */
+/**
+ * True if this manager was removed from the swarm and now runs separately. Comparing ids would not detect that, because a removed
+ * manager keeps the swarm's cluster id, and may even still be in the node list.
+ */
 function isSplitOffManager(facts: Facts, host: HostName, primaryNodes: readonly Node[]): boolean {
   const hasFormedRivalSwarm = diagnoseHost(facts, host).seesLeader
   const doesSwarmWorkWithoutIt = primaryNodes.length > 0

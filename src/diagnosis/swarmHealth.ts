@@ -27,7 +27,10 @@ export function assessEngines({ members }: Group): Verdict {
   return toVerdict(states.includes('empty') ? 'absent' : 'healthy')
 }
 
-/** Assesses swarm health. Quorum counts as lost only if the responding managers see no leader. */
+/**
+ * Assesses the swarm's health. The quorum counts as lost only if the managers that answer show that there is no leader, not
+ * merely because managers are unreachable.
+ */
 export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (managers.length === 0) return assessEngines(readEngines(topology, facts))
@@ -65,7 +68,8 @@ export function hasEvenManagerCount(topology: Topology, facts: Facts): boolean {
 export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
   const { quorum, givenUp } = diagnoseSwarm(topology, facts)
   if (quorum === 'unknown') return mayHaveLeaderOutOfSight(topology, facts) ? undefined : false
-  // Dropped managers know nothing about the swarm that continued without them, which may have a leader.
+  // If the managers that we can see were removed from the swarm, they know nothing about the real swarm.
+  // The real swarm may have a leader, so the answer is unknown.
   const seesOutdatedLeader = (host: string) => diagnoseHost(facts, host).seesLeader && givenUp.includes(host)
   const mayNewSwarmLiveOn = quorum === 'lost' && listClusterManagers(topology).some(seesOutdatedLeader)
   return mayNewSwarmLiveOn ? undefined : quorum === 'held'

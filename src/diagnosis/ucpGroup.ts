@@ -1,4 +1,7 @@
-/** Reads UCP's members as a group. They join and leave with their swarm nodes, so the group needs no repair moves of its own. */
+/**
+ * Reads the state of UCP on each swarm node. UCP is added or removed automatically when a node joins or leaves the swarm, so
+ * UCP's members need no repair actions of their own.
+ */
 
 import { checkFails } from '../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
@@ -25,7 +28,8 @@ export function readUcpMembers({ topology, facts }: RecoveryContext, managers: G
       isOutOfService:
         checkFails(buildDatabasesRunningCheck(node.host), facts) ||
         isSkippedByBalancer(topology, facts, node.host, 'ucp'),
-      // Without a leader, no manager's UCP is healthy.
+      // While the swarm has no leader, UCP is unhealthy on every manager.
+      // That is only a symptom, so do not report it as the cause.
       isMinor: diagnoseSwarm(topology, facts).quorum !== 'held',
     }))
   return {

@@ -1,5 +1,6 @@
 /**
- * Refuses plans whose guards lack an answer. A guard only returns objections, so without its facts it would let the plan pass.
+ * Refuses a plan if a safety check could not get the answers that it needs from the hosts. Safety checks only report the problems
+ * that they see, so a check with missing answers would otherwise silently let a dangerous plan through.
  */
 
 import { listStepsThatMayRun } from '../plan/forecast.ts'
@@ -32,15 +33,21 @@ interface Situation {
 }
 
 interface GuardingFact {
-  /** What must be up for the host to answer. If it is down, other guards report that. */
+  /**
+   * What must be running for this query to work: Docker on the host, or a swarm leader.
+   * If that is down, a missing answer is expected, and other safety checks report the outage.
+   */
   readonly needs?: 'engine' | 'leader'
-  /** Tells whether a guard of this plan depends on the answer. The default is true. */
+  /** Returns true if a safety check of the given plan depends on this query. If omitted, the query always matters. */
   readonly matters?: (situation: Situation) => boolean
 }
 
 const hasWorkOnHost = ({ work, host }: Situation): boolean => work.some(step => step.host === host)
 
-/** A plan that only deploys stacks works through any manager that has a leader, so membership does not matter to it. */
+/**
+ * True if the plan depends on the host's answers about swarm membership.
+ * A plan that only deploys stacks never does, because it can use any manager that sees a leader.
+ */
 function decidesMembership(situation: Situation): boolean {
   const { topology, host, work } = situation
   if (topology.only?.stacks) return false
@@ -48,8 +55,8 @@ function decidesMembership(situation: Situation): boolean {
 }
 
 /**
- * If a volume's node hangs, the fix is a restore to another node.
- * That leaves the hung node's copy alone, and needs no answer from it.
+ * True if we need this host's list of volumes to notice a lost volume. A restore is a special case: if a volume's node hangs, the
+ * user restores the volume to another node. That restore does not touch the hung node, so it needs no answer from there.
  */
 function mayHideLostVolume(situation: Situation): boolean {
   const { topology, facts, host, work } = situation
@@ -60,7 +67,10 @@ function mayHideLostVolume(situation: Situation): boolean {
 const isStorageReadable = ({ topology, facts, host }: Situation) =>
   !hasFailedToReadSharedStorage(topology, facts, host)
 
-/** The facts that guards of data or of a quorum depend on. test/simulation/lives/knowingLess.ts looks for missing entries. */
+/**
+ * The queries on which the safety checks against data loss and quorum loss depend.
+ * If a query is missing from this table, the test in test/simulation/lives/knowingLess.ts should notice.
+ */
 const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
   'docker.swarm': { needs: 'engine', matters: decidesMembership },
   'docker.asleep': {},
@@ -69,7 +79,8 @@ const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
   'docker.members': { needs: 'leader', matters: decidesMembership },
   'docker.objects': { needs: 'leader' },
   'ucp.node': { needs: 'engine', matters: decidesMembership },
-  // A single replica has no quorum to lose, and without a backup no guard keeps it from being installed anew.
+  // With one replica and no backups, no safety check uses this answer: there is no quorum to lose, and the check that prevents a
+  // fresh install over lost data applies only if there is a backup.
   'dtr.replica': {
     needs: 'engine',
     matters: ({ topology }) => !!topology.backup || topology.dtr?.replicas.length !== 1,
@@ -82,7 +93,8 @@ const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
   'stack.nodes': { needs: 'leader', matters: ({ topology }) => listTrackedVolumes(topology).length > 0 },
   'volume.uses': { needs: 'leader' },
   'volume.copies': { needs: 'engine', matters: mayHideLostVolume },
-  // A declared service's quorum counts a member's vote only if its host answers this query.
+  // For a service under `services:`, a member counts as a voter only if its host answers this query.
+  // A missing answer would therefore make the quorum look smaller than it is.
   'os.machine': {
     matters: ({ topology, host }) => topology.services?.some(({ hosts }) => hosts.includes(host)) === true,
   },
@@ -91,8 +103,8 @@ const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
 } satisfies { readonly [fact in FactName]?: GuardingFact }
 
 /**
- * True if an unanswered query should have been answered.
- * For a fact that no guard uses, only a timeout counts; other errors are left to the steps that need the fact.
+ * True if a query that got no answer should have got one, so that the failure is worth reporting. If no safety check uses the
+ * query, only a timeout is reported here. Other errors are handled later, by the steps that need the answer.
  */
 export function isAnswerOwed({ fact, host }: FactRef, hasTimedOut: boolean, facts: Facts): boolean {
   const guarding = GUARDING_FACTS[fact]
@@ -101,7 +113,10 @@ export function isAnswerOwed({ fact, host }: FactRef, hasTimedOut: boolean, fact
   return guarding.needs !== 'engine' || !isEngineStopped(facts, host)
 }
 
-/** Returns an error for each unanswered query that a guard of this plan depends on, and warnings for the others. */
+/**
+ * Reports the queries that the hosts have failed to answer.
+ * A missing answer is an error if a safety check of this plan depends on it, and a warning otherwise.
+ */
 export function checkQueriesAnswered(
   topology: Topology,
   { plan, facts }: { readonly plan: Plan; readonly facts: Facts },
@@ -109,7 +124,8 @@ export function checkQueriesAnswered(
 ): readonly Finding[] {
   if (unanswered.length === 0) return []
   const work = listStepsThatMayRun(plan, facts).filter(({ run }) => run.some(op => !('await' in op)))
-  // The goal of an irreversible step is a guard too: if the goal holds, the step is skipped.
+  // A step is skipped if its postcondition already holds. So for an irreversible step, the queries in the postcondition are
+  // safety checks too: without their answers, the step might run needlessly.
   const irreversible = work.filter(step => step.risk === 'irreversible' && !comesFromPlaybook(step))
   const goalKeys = irreversible.flatMap(({ goal }) => goal.map(factKey))
   const isGuarding = (query: FactRef): boolean => {

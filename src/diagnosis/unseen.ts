@@ -32,8 +32,9 @@ function listParts(topology: Topology, facts: Facts): readonly ClusterPart[] {
 }
 
 /**
- * Finds the parts of the cluster that a plan would install only because queries got no usable answer, with those queries.
- * @param skipped the hosts that were not asked or not reached
+ * Finds the components, such as UCP, that the plan would install only because we failed to find out whether they already exist.
+ * Returns each component together with the queries that got no usable answer.
+ * @param skipped the hosts that were not queried, or were unreachable
  */
 export function findUnseenParts(
   topology: Topology,
@@ -49,7 +50,8 @@ export function findUnseenParts(
     const index = plan.steps.findIndex(({ kind }, i) => kinds.includes(kind) && forecast[i]?.will !== 'hold')
     const install = plan.steps[index]
     const earlierWork = plan.steps.slice(0, index).filter((_, i) => forecast[i]?.will === 'run')
-    // An earlier custom step, such as a restart of Docker, may make the queries work again.
+    // Do not report the component if a user-defined step runs before the install.
+    // That step may make the queries work again, for example by restarting Docker.
     if (!install || queries.length === 0 || earlierWork.some(comesFromPlaybook)) return []
     const isSeen = queries.some(query => !!facts.get(factKey(query)))
     const isStuck = forecast[index]?.will === 'depend' && earlierWork.length === 0

@@ -1,4 +1,4 @@
-/** The verdict for clients: are they served, and is their data there? */
+/** Decides the overall result of `runbook status` from the clients' point of view: are they served, and is their data there? */
 import type {
   DataReport,
   DataItem,
@@ -28,7 +28,10 @@ export function judgeEndpoint(
   return whatClientsCannotDo === undefined ? report : { ...report, refused: whatClientsCannotDo }
 }
 
-/** Judges a data item. Only the backup store or a recorded loss can show whether missing data was lost or never existed. */
+/**
+ * Decides whether one kind of data, such as a volume, is reported as lost. The hosts cannot show whether missing data was lost or
+ * never existed. So the data counts as lost only if a backup or a previously recorded loss confirms that (`losses`).
+ */
 export function judgeDataItem(dataItem: DataItem, facts: Facts, losses: readonly DataState[]): DataReport {
   const { name, inBackup, lostWith = [] } = dataItem
   const observedState = dataItem.judge(facts)
@@ -39,7 +42,10 @@ export function judgeDataItem(dataItem: DataItem, facts: Facts, losses: readonly
   return { name, inBackup, state: isLost ? 'lost' : observedState }
 }
 
-/** @param hosts what is known of the machines: all is well, something needs attention, or none answers */
+/**
+ * Computes the overall result that `runbook status` prints on its first line, such as 'ok' or 'at risk'.
+ * @param hosts 'well' if all hosts are fine, 'unwell' if some host needs attention, and 'silent' if no host answers
+ */
 export function reachVerdict(
   services: readonly ServiceReport[],
   data: readonly DataReport[],

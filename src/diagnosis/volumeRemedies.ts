@@ -1,4 +1,4 @@
-/** The rows of remedies.ts for a service that is separated from its volume, where no backup can help. */
+/** The advice that `runbook status` gives when a swarm service has been separated from its volume, and no backup can help. */
 import { DATA_LOST } from '../findings/volumes.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { Remedy } from './remedy.ts'
@@ -10,7 +10,7 @@ const isStackEdited = (d: Diagnosis): boolean =>
 const adviseToPinServiceToVolume = ({ strandedVolume }: Diagnosis): string =>
   `move the service back to volume ${strandedVolume?.name ?? ''}: give it the constraint \`node.hostname == ${strandedVolume?.host ?? ''}\`, then run \`runbook apply FILE\``
 
-/** Lists the nodes that pinned services wait for, and that have left the playbook. */
+/** Lists the nodes that were removed from the playbook, although a placement constraint still ties a service to them. */
 const listFormerVolumeHosts = ({ volumesLostWithNode = [], silent }: Diagnosis): readonly string[] => [
   ...new Set(volumesLostWithNode.map(({ host }) => host).filter(host => !silent.includes(host))),
 ]
@@ -24,7 +24,10 @@ export const startWithEmptyVolumes: Remedy = {
   alsoGivesUp: listFormerVolumeHosts,
 }
 
-/** The node has left the playbook and will not come back. So this precedes the repairs that would wait for the pinned service. */
+/**
+ * A service is tied to a node that was removed from the playbook, and so will not come back.
+ * This advice must rank above the general repairs, which would wait for that service to start.
+ */
 const startWithoutFormerNode: Remedy = {
   ...startWithEmptyVolumes,
   when: d => startWithEmptyVolumes.when(d) && listFormerVolumeHosts(d).length > 0,
@@ -38,7 +41,7 @@ export const remediesForPartedVolumes: readonly Remedy[] = [
     say: () => 'look for the old disk, since no backup has the volume, or continue without its data',
   },
   { when: d => d.strandedVolume !== undefined && !isStackEdited(d), say: adviseToPinServiceToVolume },
-  // A repair never moves a service, so only applying the edited stack can fix this.
+  // `runbook repair` never moves a service to another node, so the user has to apply the edited stack to fix this.
   {
     when: d => d.strandedVolume !== undefined && isStackEdited(d),
     repair: () => ({ verb: 'plan' }),

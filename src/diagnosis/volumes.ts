@@ -1,4 +1,7 @@
-/** Where the data of a volume lies, from the swarm's record and from what the nodes have. */
+/**
+ * Works out which node has each volume's data.
+ * It compares the node that runbook has noted in the swarm for that volume with the volumes that actually exist on the nodes.
+ */
 import { isAccepted } from '../compile/accept.ts'
 import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import { createFinding, type Finding } from '../findings/finding.ts'
@@ -30,7 +33,7 @@ import { listSwarmNodes } from './swarmNodes.ts'
 import { listSuccessorsOf } from './machines.ts'
 
 export type VolumeLocation = {
-  /** The hosts on which a task has the volume. */
+  /** The hosts on which a swarm task mounts the volume. */
   readonly runsOn: readonly HostName[]
   readonly record?: VolumeHostRecord
 } & (
@@ -39,7 +42,10 @@ export type VolumeLocation = {
   | { readonly is: 'none' }
   /** Several nodes have a copy, and none of them is known to be the authoritative one. */
   | { readonly is: 'spread' }
-  /** 'stranded': its service runs elsewhere. `copy` is undefined if the host was not asked, or does not answer. */
+  /**
+   * The volume is on `host`. 'home' is the normal case, and 'stranded' means that the volume's service runs on a different node.
+   * `copy` is undefined if the host was not queried or did not answer.
+   */
   | { readonly is: 'home' | 'stranded'; readonly host: HostName; readonly copy: Copy | undefined }
   /** `why` completes 'volume NAME …'. */
   | { readonly is: 'lost'; readonly host: HostName; readonly why: string }
@@ -67,7 +73,10 @@ const NO_SWARM = null
 const NO_COPY = null
 const COULD_NOT_TELL = undefined
 
-/** Returns the answer of whichever manager was asked, unless the swarm has gone on without it. */
+/**
+ * Returns what a manager reports about the swarm's volumes and the services that use them.
+ * Managers that were removed from the swarm are ignored. Returns null if there is no swarm, and undefined if no manager answered.
+ */
 export function readVolumeUses(topology: Topology, facts: Facts) {
   const managers = listClusterManagers(topology).filter(host => !wasGivenUp(facts, host))
   const answers = managers.map(host => lookUpAnswer(volumeUsageQuery(topology, host), facts))
@@ -86,7 +95,8 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
     if (host === undefined || others.length > 0) return { is: host === undefined ? 'none' : 'spread', runsOn }
     return { is: 'home', host, copy: findCopy(topology, facts, volume, host) ?? undefined, runsOn }
   }
-  // A restore that is in progress has stopped the volume's services, and has yet to record the volume's new host.
+  // A restore that is still in progress has stopped the volume's services, but has not saved the volume's new host yet.
+  // So do not treat a restored copy as the volume's location while those services are stopped.
   const isHeld = volume.users.some(({ spec }) => uses.held.includes(spec.Name))
   const moved = isHeld ? undefined : findCopyRestoredSince(topology, facts, volume, record.since)
   const { host } = moved ?? record
@@ -106,8 +116,8 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
 }
 
 /**
- * Finds the newest copy that a restore created after `since`.
- * A swarm that was restored from an older backup does not know that copy.
+ * Finds the newest copy of a volume that a restore has created on any host after the time `since`.
+ * We have to search the hosts, because a swarm that was itself restored from an older backup does not know about that copy.
  */
 export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: Volume, since: number) {
   let newest: { readonly host: HostName; readonly born: number } | undefined
@@ -119,7 +129,7 @@ export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: 
   return newest
 }
 
-/** True if the copy was created at time `born`, or was put there by a later restore. */
+/** True if this is the same Docker volume that was created at time `born`, or a replacement that a later restore has created. */
 export function isOriginalCopyOrRestoredSince(copy: Copy, born: number): boolean {
   return copy.born === born || (copy.isRestored === true && copy.born > born)
 }
@@ -219,8 +229,8 @@ export interface MissingVolume {
 }
 
 /**
- * Lists the volumes that a working swarm has lost, or that are on no node.
- * Only a backup can show that the latter are not simply new.
+ * Lists the volumes that are missing from a working swarm. This includes volumes that have never been seen on any node.
+ * Such a volume may simply be new, so the caller must check whether a backup has it.
  */
 export function listMissingVolumes(topology: Topology, facts: Facts): readonly MissingVolume[] {
   if (!readVolumeUses(topology, facts)) return []
