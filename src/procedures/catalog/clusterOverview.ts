@@ -13,7 +13,7 @@ export function buildClusterOverview(topology: Topology): ClusterOverview {
     .filter(isMainPool)
     .map(pool => ({
       name: pool.port === 443 ? pool.clientName : `${pool.clientName}:${pool.port}`,
-      // After a migration, the servers are hosts of another playbook.
+      // After a registry migration, this pool's servers belong to the new registry's playbook, so they are not listed here.
       backends: pool.name === MIGRATED_POOL ? [] : pool.servers.map(({ host }) => host),
     }))
   const services = listCustomServices(topology).map(

@@ -38,7 +38,7 @@ function listServiceQueries(topology: Topology, service: CustomService, facts: F
   ]
 }
 
-/** The services that the playbook declares, and that its custom steps install. */
+/** The plugin for the systemd services that the user declares under `services:` and installs with the playbook's own steps. */
 export const customServices: Product = {
   name: 'services',
   wanted: topology => topology.services !== undefined,
@@ -62,8 +62,8 @@ export const customServices: Product = {
 }
 
 /**
- * The final wait for the services' cluster ids and test clients.
- * It is a separate product, so that steps with `after: services` run before it.
+ * The plugin that finishes setting up the services under `services:`: it saves their cluster ids and waits until they answer a
+ * client. It is separate from the plugin above, so that the user's steps with `after: services` can run between the two.
  */
 export const serviceClients: Product = {
   ...emptyProduct,

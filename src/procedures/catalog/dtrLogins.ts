@@ -4,7 +4,10 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planBalancedLogins } from '../apply/dtr/balanceLogins.ts'
 import { checkLoginWeakPoint, listWeakPointQueries } from '../apply/dtr/weakPoint.ts'
 
-/** Points DTR's logins at UCP's balanced name. This is planned apart from DTR, because the balancer is set up after DTR. */
+/**
+ * The plugin that makes DTR verify its logins through UCP's load balancer address.
+ * It is separate from the DTR plugin, because the load balancer is set up after DTR.
+ */
 export const dtrLogins: Product = {
   ...emptyProduct,
   name: 'dtrLogins',

@@ -3,7 +3,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { listWantedProducts } from './products.ts'
 
-/** Lists what the playbook's products serve, in the order of their dependencies. */
+/** Lists the endpoints that the cluster offers to clients, in dependency order (for example, UCP before DTR). */
 export function listEndpoints(topology: Topology): readonly ClientEndpoint[] {
   return listWantedProducts(topology).flatMap(product => product.serves?.(topology) ?? [])
 }
@@ -12,7 +12,10 @@ export function listDataItems(topology: Topology): readonly DataItem[] {
   return listWantedProducts(topology).flatMap(product => product.holds?.(topology) ?? [])
 }
 
-/** Names the playbook's data that a backup set lacks, each with the playbook's reason if it gives one. */
+/**
+ * Returns the names of the cluster's data that the backup does not contain.
+ * If the playbook gives a reason for excluding some data, the reason follows the name in parentheses.
+ */
 export function listDataOutsideBackups(
   topology: Topology,
   backupSet: BackupSet | undefined,

@@ -48,7 +48,7 @@ function adaptToCollection(product: Product, untagged: boolean): Product {
       ],
     }
   if (product.name !== 'loadBalancer') return disableProduct(product)
-  // Changes to the balancers that `apply` would refuse are left out, so that they do not block a collection.
+  // If `runbook apply` would refuse to change the load balancers, skip their steps, so that garbage collection can still run.
   const isRefused = ({ topology, facts }: Context): boolean =>
     product.findings(topology, facts).some(finding => isRefusal(topology, finding))
   return {

@@ -1,6 +1,6 @@
 /**
- * The products that a repair uses to set broken members up again: those of `apply`,
- * minus the steps that would change a healthy member.
+ * The plugins with which `runbook repair` sets up broken cluster members again.
+ * They plan the same steps as `runbook apply`, minus the steps that would change a healthy member.
  */
 import { type Product, withPlanner, type Context } from '../../compile/product.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -12,7 +12,10 @@ import { stackClients } from './stacks.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import { listRenewalQueries } from '../status/certificates.ts'
 
-/** A repair deploys no new release, so it keeps only the `beforeRelease` commands that must run again after a restore. */
+/**
+ * Removes the stacks' `beforeRelease` commands (such as database migrations), because a repair deploys no new release.
+ * A command is kept if it has to run again because its data was restored from a backup.
+ */
 function withoutReleaseCommands({ topology, facts }: Context): Topology {
   if (!topology.stacks?.some(({ beforeRelease }) => beforeRelease)) return topology
   const stacks = topology.stacks.map(stack => {
@@ -23,7 +26,7 @@ function withoutReleaseCommands({ topology, facts }: Context): Topology {
   return { ...topology, stacks }
 }
 
-/** Queries which certificates expire soon, since a repair replaces only those. */
+/** Asks the hosts which certificates expire soon, because a repair leaves all other certificates in place. */
 const endingCertificates: Product = {
   ...emptyProduct,
   name: 'certificates',
@@ -32,7 +35,7 @@ const endingCertificates: Product = {
 }
 
 export const productsForConverge: readonly Product[] = [endingCertificates, ...products]
-  // A repair tests the clients itself, between its stages.
+  // Skip the final wait for the stacks' `client` checks, because `runbook repair` runs these checks itself between its plans.
   .filter(product => product !== stackClients)
   .map(product =>
     withPlanner(product, context =>

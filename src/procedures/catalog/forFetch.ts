@@ -1,4 +1,4 @@
-// The plans that let new hosts read the restic repository. They change nothing else.
+// Plugins that prepare new hosts to read the restic backup repository, by installing restic and mounting the repository.
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
@@ -19,7 +19,10 @@ export function productsToInstallRestic(host: HostName): readonly Product[] {
   })
 }
 
-/** Keeps the playbook's steps that mount the repository's folder, each with the packages that are installed just before it. */
+/**
+ * Plugins that plan nothing except the playbook's `mount` steps for the folder of the restic repository, and any `package` step
+ * that directly precedes such a `mount` step.
+ */
 export const productsToMountRepository: readonly Product[] = products.map((product): Product => {
   const { place } = product
   const idle: Product = { ...disableProduct(product), wanted: topology => product.wanted(topology) }

@@ -1,6 +1,6 @@
 /**
- * The rule of a repair: it changes no healthy member's version, storage, port, release or placement, and breaks no quorum.
- * The filters here drop such steps from a plan, and `checkHealthyMembersStay` refuses a plan that still has one.
+ * A repair must not change the version, storage, port, release or placement of a healthy cluster member, and must not break a
+ * quorum. The filters in this file remove such steps from a plan, and `checkHealthyMembersStay` refuses the plan if any remain.
  */
 
 import {
@@ -51,12 +51,15 @@ import { ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
 import { departure } from './departure.ts'
 import { renewsEndingCertificate } from '../status/certificates.ts'
 
-/** The members of the custom services, which `readGroups` does not cover. */
+/** Lists the members of the services under `services:`. They are read separately, because `readGroups` does not include them. */
 const listMembers = cacheByPair(listServiceMembers)
 
 const isLeftAlone = ({ mayFailDueToEdit, awaitsQuorum }: Member) => mayFailDueToEdit || awaitsQuorum
 
-/** Lists the hosts with a member that is seen to be down, out of service, closed to pushes, or in no swarm. */
+/**
+ * Lists the hosts on which a cluster member (such as a manager or a DTR replica) is known to be broken: the member is down, is
+ * out of service, rejects pushes, or belongs to no swarm.
+ */
 export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): readonly HostName[] => {
   const ofServices = listMembers(topology, facts)
     .filter(member => !isLeftAlone(member))
@@ -96,16 +99,17 @@ function lacksOnlyNamesOfSuccessors(
 }
 
 /**
- * Special cases for steps that affect members on other hosts: true if the step would harm them, false if it must run all the
- * same. Returns undefined for all other steps.
+ * Decides whether a repair may run a step that affects other hosts than its own. Returns true if the step would harm those hosts,
+ * false if the repair needs the step, and undefined if no special case applies to the step.
  */
 function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Context): boolean | undefined {
   const dtr = asDtrTopology(topology)
   const wouldBreakLogins = (manager: HostName) => dtr && wouldJoinBreakLogins(dtr, facts, manager)
-  // Logins through the load balancer would need the managers' new certificates, which a repair does not install.
+  // DTR may be unable to log in through the load balancer until the UCP managers have their new certificates, and a repair does
+  // not install new certificates.
   if (kind === 'dtr.balanceLogins') return dtr && willChangeCertificate(dtr, facts)
-  // DTR's logins fail on a manager with a different CA.
-  // Only `apply` points them away from the balancers before it adds such a manager.
+  // DTR's logins fail if the load balancer sends them to a manager with a different CA.
+  // `runbook apply` makes DTR bypass the load balancer before adding such a manager, but a repair does not.
   if (kind === 'loadBalancer.configure' && !listBrokenHosts(topology, facts).includes(host))
     return (
       dtr &&
@@ -143,8 +147,9 @@ function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean
 }
 
 /**
- * Lists the custom steps that would change a stopped member's file, and are pending on a healthy host too.
- * Those are edits, not repairs.
+ * Lists the user-defined steps that would change a file on a host whose service is merely stopped, and that would also change
+ * that file on a healthy host. Such a difference comes from an edit of the playbook, not from damage, so a repair leaves it
+ * alone.
  */
 function listEditsOfStoppedMembers(steps: readonly Step[], { topology, facts }: Context): readonly Step[] {
   const stopped = listMembers(topology, facts).flatMap(({ host, isOnlyStopped }) =>
@@ -162,23 +167,24 @@ function listEditsOfStoppedMembers(steps: readonly Step[], { topology, facts }: 
   return changes.filter(step => stopped.includes(step.host) && edits.includes(stepIdWithoutHost(step)))
 }
 
-/** Limits on the filter during a restore, which needs some of the steps that other repairs leave out. */
+/** Lets a restore relax `spareHealthyMembers`, because a restore needs some of the steps that other repairs skip. */
 interface RestoreLimits {
   readonly canWait: (step: Step, context: Context) => boolean
   readonly keepsEngines: (topology: Topology, facts: Facts) => boolean
 }
 
-/** Leaves out a product's steps that would change a healthy member, and upgrades no engine. */
+/** Wraps a plugin so that it plans no step that would change a healthy cluster member, and does not upgrade Docker Engine. */
 export function spareHealthyMembers(product: Product, limits?: RestoreLimits): Product {
   const { canWait = () => true, keepsEngines = () => true } = limits ?? {}
   const { place, planners } = product
   const filter = (context: Context, steps: readonly Step[]): readonly Step[] => {
     if (isBeforeFirstQuery(context.facts)) return steps
-    // The removal of a node that still takes tasks is an edit, which waits for `apply`.
+    // If a node to be removed still accepts tasks, its removal is a planned change and not a repair. Leave it to `runbook apply`.
     const drainsNode = (step: Step) => step.kind.endsWith('.drain') && !isGoalMet(step, context.facts)
     if (product.name === departure.name && steps.some(drainsNode)) return []
     const edits = limits ? [] : listEditsOfStoppedMembers(steps, context)
-    // Skip the test push on a host that does not trust the registry's certificate yet, if that step is left to `apply`.
+    // A host cannot push the test image until it trusts the registry's certificate.
+    // So if the repair skips the step that installs the certificate, it skips the test push too.
     const lacksTrust = ({ kind, host }: Step): boolean =>
       kind === 'acceptance.push' &&
       steps.some(
@@ -193,7 +199,7 @@ export function spareHealthyMembers(product: Product, limits?: RestoreLimits): P
       lacksTrust(step) ||
       (canWait(step, context) &&
         (wouldHarmOtherMembers(step, context) ?? reachesHealthyMember(step, context)))
-    // A custom step may use a value that a step on another host registers.
+    // A user-defined step may read a value that a step on another host produces with `register`, so keep the producing step too.
     const sources = new Map(steps.map(({ id, knownAfter = [] }) => [id, knownAfter]))
     const kept = new Set(steps.filter(step => !isSpared(step)).map(({ id }) => id))
     const needed = findReachable([...kept], id => sources.get(id) ?? [])
@@ -220,8 +226,8 @@ export function spareHealthyMembers(product: Product, limits?: RestoreLimits): P
 }
 
 /**
- * Makes a product of a recovery or restore ignore pending changes: a UCP upgrade, an image migration,
- * and drains or engine upgrades of nodes with data.
+ * Wraps a plugin so that a recovery or restore does not start changes that are waiting in the playbook: a UCP upgrade, a move of
+ * the images to another storage, or draining or upgrading a node that holds volume data.
  */
 export function asItRuns(product: Product): Product {
   return spareDataNodes(
@@ -229,7 +235,10 @@ export function asItRuns(product: Product): Product {
   )
 }
 
-/** Drops drains and engine upgrades of nodes that hold a service's data. Only `apply` has the guards for those. */
+/**
+ * Wraps a plugin so that it neither drains a node that holds volume data nor upgrades that node's Docker Engine.
+ * The safety checks for these two changes run only in `runbook apply`.
+ */
 export function spareDataNodes(product: Product): Product {
   return withPlanner(product, context => {
     const hosts = listActiveNodesWithVolumeData(context)
@@ -271,8 +280,8 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
     if (renewsEndingCertificate(step, topology, facts)) return true
     if (removes === 'replica')
       return !listHealthyMembersToRemove(topology, facts).some(id => listRemovedIds(step).includes(id))
-    // When the cluster is restored, the surviving nodes do not count as healthy.
-    // The registries' versions and images are still protected.
+    // If the plan restores the whole cluster from a backup, it may change the surviving nodes too.
+    // Even then, it must not change a registry's version or move its images.
     if (restored.includes('cluster')) return !/^(dtr\.(upgrade|migrate)|registry\.)/.test(step.kind)
     if (changes === 'engine version') return !isActiveNode(facts, step.host)
     return step.kind === 'dtr.reconfigure' && restored.includes('dtr')

@@ -7,7 +7,10 @@ import { checkSampledImagesCanBePulled } from '../../products/inventory/status.t
 import { listImageDataItems } from '../status/registryEndpoint.ts'
 import { isImageSampleMisleading, listQueriesToTestMembers } from '../../diagnosis/failingMembers.ts'
 
-/** The users' own images in DTR or the open registry, of which `status` pulls a few, and the members that serve them. */
+/**
+ * The plugin that lets `runbook status` test DTR or the open-source registry, by pulling a sample of the users' own images and by
+ * testing each registry host.
+ */
 export const inventory: Product = {
   ...emptyProduct,
   name: 'inventory',

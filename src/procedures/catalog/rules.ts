@@ -61,7 +61,10 @@ function checkAcceptances(topology: Topology, findings: readonly Finding[]): rea
   })
 }
 
-/** Checks an entry that names a volume, query or host. The host is not checked, since it may have left the playbook. */
+/**
+ * Validates an `accept:` entry that is limited to one volume, query or host.
+ * The host name is not validated, because the host may have been removed from the playbook.
+ */
 function checkLimitedAcceptance(
   topology: Topology,
   { code, volume, query }: Acceptance,

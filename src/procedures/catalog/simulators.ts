@@ -26,7 +26,10 @@ import type { Simulator } from '../../simulator/simulation.ts'
 import { migrationSimulator } from '../migrate/simulator.ts'
 import { copySimulator } from '../../simulated/copy.ts'
 
-/** The products on simulated hosts. The first that knows a command answers it. A run on real hosts loads none of them. */
+/**
+ * The simulators that answer commands on simulated hosts. A command goes to the first simulator that recognizes it. This list is
+ * not loaded when runbook works on real hosts.
+ */
 export const simulators: readonly Simulator[] = [
   drillSimulator,
   copySimulator,

@@ -21,7 +21,7 @@ import { withPins } from '../apply/volumes/pins.ts'
 import { listStackEndpoints } from '../status/stacks.ts'
 import { requestFact } from '../../products/stacks/request.ts'
 
-/** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
+/** The plugin that deploys swarm stacks from the user's Compose files, using the Docker CLI. */
 export const stacks: Product = {
   ...emptyProduct,
   name: 'stacks',
@@ -56,8 +56,8 @@ export const stacks: Product = {
 }
 
 /**
- * The final wait for the stacks' test clients.
- * It comes last, since a client may need another stack, or a port that a custom step opens.
+ * The plugin that waits until each stack passes its `client` check (a test request).
+ * It runs last, because the request may depend on another stack, or on a port that a user-defined step opens.
  */
 export const stackClients: Product = {
   ...emptyProduct,

@@ -1,4 +1,6 @@
-/** The rows and problems of `status`, product by product. Those about members come from the groups of diagnosis/groups.ts. */
+/**
+ * Collects the table rows and the list of problems that `runbook status` prints for Docker, UCP, DTR and the other components.
+ */
 import type { Problem } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import type { Groups } from '../../diagnosis/groups.ts'
@@ -56,7 +58,10 @@ export function listStatusRows(topology: Topology, facts: Facts, groups: Groups)
   ]
 }
 
-/** Says what is wrong. Products come in the order of their dependencies, so the first problem of a host is its cause. */
+/**
+ * Lists the cluster's problems in dependency order (Docker before UCP before DTR), so that the first problem listed for a host is
+ * the root cause.
+ */
 export function listProblems(topology: Topology, facts: Facts, groups: Groups): readonly Problem[] {
   const ofNodes = [groups.engines, groups.managers, groups.workers].flatMap(listMemberProblems)
   const failedClientTests = buildPushPullStatusRows(topology, facts).filter(
