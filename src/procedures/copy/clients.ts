@@ -1,4 +1,5 @@
-// A stack's `client` check must test the copy. If it names the original cluster, it is redirected to the copy, or dropped.
+// When a backup is restored onto a second cluster (the copy), a stack's `client` check must test that copy.
+// A check that points at the original cluster is therefore redirected to the copy, or dropped if that is impossible.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isIpAddress } from '../../plan/ip.ts'
 import { quote } from '../../plan/quote.ts'
@@ -11,7 +12,7 @@ import { findClientUrl } from '../../products/stacks/request.ts'
 
 const HOST_IN_URL = /\bhttps?:\/\/(?:[^\s/@]*@)?(\[[^\]]+\]|[\w.-]+)/g
 const LOOPBACK = /^(127\.[\d.]+|0\.0\.0\.0|::1?|(.+\.)?localhost)$/
-/** With these options of curl, the URL does not say where the request goes. */
+/** Matches the curl options that send a request to a different host than the URL names. */
 const OWN_ROUTE = /--(resolve|connect-to|unix-socket)\b/
 
 function listHostsInUrls({ request = '' }: StackSpec): readonly string[] {
@@ -21,7 +22,7 @@ function listHostsInUrls({ request = '' }: StackSpec): readonly string[] {
 
 export function listReplacedClients(original: Topology, copy: Topology): readonly ReplacedClient[] {
   const addresses = listClusterAddresses(original).map(({ address }) => address)
-  // A name without a domain, such as a service's, means something else in each environment.
+  // Ignore names without a dot, such as a swarm service's name, because each cluster resolves them to its own containers.
   const publicHosts = (original.stacks ?? []).flatMap(listHostsInUrls).filter(host => /[.:]/.test(host))
   const ofOriginal = [...addresses, ...publicHosts].filter(host => !LOOPBACK.test(host))
   const isReplaced = ({ name }: StackSpec) => copy.replacedClients?.some(({ stack }) => stack === name)
@@ -37,7 +38,10 @@ export function listReplacedClients(original: Topology, copy: Topology): readonl
     })
 }
 
-/** Returns the copy's topology without any `client` check that would send a request to the original. */
+/**
+ * Rewrites the playbook of a cluster's copy so that no `client` check sends a request to the original cluster.
+ * Such a check is redirected to the copy if possible, and removed otherwise.
+ */
 export function withOwnClients(original: Topology, copy: Topology): Topology {
   const replacedClients = listReplacedClients(original, copy)
   if (!copy.stacks || replacedClients.length === 0) return copy
@@ -50,7 +54,10 @@ export function withOwnClients(original: Topology, copy: Topology): Topology {
   return { ...copy, stacks, replacedClients: [...(copy.replacedClients ?? []), ...replacedClients] }
 }
 
-/** Sends a URL's request to the manager itself, under the same name. A redirect is not followed, since it may lead to the original. */
+/**
+ * Builds a curl command that sends a stack's `client` request to 127.0.0.1 on the copy's manager, keeping the URL's host name.
+ * The command does not follow redirects, because a redirect could lead to the original cluster.
+ */
 function buildRequestToCopy(copy: Topology, stack: StackSpec): string | undefined {
   const url = URL.parse(findClientUrl(stack) ?? '')
   if (!url) return undefined

@@ -8,7 +8,11 @@ import { listAllowedAddresses, listBarredAddresses, toBareAddress } from '../../
 import { cutOffScript, END_CUT_OFF, probeScript } from '../../products/copy/scripts.ts'
 import { readCopyHost } from './findings.ts'
 
-/** The copy's bucket may be on the same server as the original's. With `barsObjectStores`, containers reach neither. */
+/**
+ * Builds the command that blocks traffic from a host of a cluster's copy to the original cluster.
+ * The copy's object store normally stays reachable, although the original's bucket may be on the same server.
+ * `barsObjectStores` blocks the copy's object store too.
+ */
 export function buildCutOffOp(topology: Topology, { barsObjectStores = false } = {}): Op {
   const allowed = listAllowedAddresses(topology).filter(one => !(barsObjectStores && one.isObjectStore))
   const usesObjectStore = allowed.some(({ isObjectStore }) => isObjectStore)

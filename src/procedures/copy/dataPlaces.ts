@@ -1,5 +1,5 @@
-// The shares and buckets that a playbook writes to.
-// The hosts mount them directly, so cutting off the containers does not protect them.
+// Lists the network shares and buckets that a cluster writes to, so that a copy of the cluster can be kept from overwriting them.
+// Blocking the copy's containers does not protect a share, because the hosts mount it directly.
 import { posix } from 'node:path'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -19,7 +19,10 @@ const isWithin = (path: string, folder: string): boolean => !/^\.\.(\/|$)/.test(
 export const doFoldersOverlap = (a: DataPlace, b: DataPlace): boolean =>
   isWithin(a.folder, b.folder) || isWithin(b.folder, a.folder)
 
-/** True if both keep their data in one folder, or if a restore into `own` would move `other` away. */
+/**
+ * True if two clusters would keep their data in the same folder, or if `other` lies inside the folder that a restore into `own`
+ * moves aside.
+ */
 export function wouldOverwrite(own: DataPlace, other: DataPlace): boolean {
   if (!own.holdsData || !other.holdsData || !isWithin(other.folder, own.folder)) return false
   return own.localFolder !== undefined || isWithin(own.folder, other.folder)
@@ -41,7 +44,10 @@ function listStoragePlaces({ storage }: Topology): readonly DataPlace[] {
   return [{ ...place, subject: 'the storage', path: ['storage'], holdsData: true }]
 }
 
-/** A whole bucket counts, whatever its `rootDirectory`. Azure's key opens all containers of its account. */
+/**
+ * Returns where a storage keeps its images. For an object store, that is the whole bucket, regardless of `rootDirectory`. For
+ * Azure, it is the whole account, because the account's key gives access to all containers.
+ */
 function locateImages(storage: StorageSpec): { folder: string; secret?: string | undefined } {
   if (storage.kind === 'nfs') return { folder: parseNfsUrl(storage.url)?.export ?? '' }
   if (storage.kind === 's3') return { folder: storage.bucket, secret: storage.secretKey?.secret }
@@ -71,14 +77,17 @@ function listRemoteVolumes(topology: Topology): readonly DataPlace[] {
   })
 }
 
-/** Returns the data folders on each share that a `mount` step mounts, or the whole share if none is known. */
+/**
+ * Lists the data folders that lie on network shares mounted by the playbook's `mount` steps.
+ * A share with no known data folder is listed as a whole.
+ */
 function listMountedShares(topology: Topology, facts: Facts): readonly DataPlace[] {
   const { storage } = topology
   const dataFolders = listVolumes(topology)
     .map(({ name }) => name)
     .filter(isFolder)
     .concat(storage.kind === 'path' ? storage.path : [])
-  // A custom service's data folder is known only from its commands, so it may be on any share.
+  // The playbook does not say where the services under `services:` keep their data, so the data may be on any share.
   const mayHoldServiceData = listBackedUpServices(topology).length > 0
   return listMounts(topology, facts).flatMap(({ step, path, source, options }) => {
     const share = parseShare(source)
@@ -98,7 +107,10 @@ const withoutConditions = ({ when: _, ...spec }: StepSpec): StepSpec => ({
   ...(spec.steps && { steps: spec.steps.map(withoutConditions) }),
 })
 
-/** Lists what the `mount` steps mount. A step whose condition only its host can decide counts as if it ran. */
+/**
+ * Lists the mounts that the playbook's `mount` steps create.
+ * If a step's `when` condition cannot be evaluated without the host, the step is assumed to run.
+ */
 function listMounts(topology: Topology, facts: Facts) {
   if (!topology.steps?.length) return []
   const { selectedEntries, undecided } = expandSteps(topology, facts)

@@ -1,4 +1,5 @@
-// DTR's backup has the bucket and the keys of its object store, and `dtr restore` has no flag that replaces them.
+// A DTR backup contains the name and the credentials of DTR's bucket, and `dtr restore` has no flag to override them.
+// So a DTR that is restored onto a second cluster would use the original cluster's bucket, unless runbook switches its storage.
 import type { Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isObjectStore } from '../../products/copy/addresses.ts'
@@ -10,7 +11,10 @@ import { buildCutOffOp } from './cutOff.ts'
 
 const isDtrRestore = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('runbook-dtr-restore')
 
-/** Gives a restored DTR the copy's storage. Until it has that, its containers reach no object store. */
+/**
+ * Extends the step that restores DTR onto a copy of the cluster, so that DTR is switched to the copy's own storage.
+ * Until the switch, DTR's containers are blocked from all object stores.
+ */
 export function withStorageOfCopy(topology: Topology, step: Step): Step {
   const { storage, original } = topology
   const dtrTopology = asDtrTopology(topology)
@@ -19,7 +23,7 @@ export function withStorageOfCopy(topology: Topology, step: Step): Step {
   const hadBucket = original?.addresses.some(one => one.isObjectStore)
   if (step.kind !== 'restore.dtr' || !dtrTopology || !replica || !(hasBucket || hadBucket)) return step
   const settings = dtrSettingsQuery(dtrTopology, replica)
-  // An export with mount options is attached by a later step.
+  // If the NFS export has mount options, DTR uses local storage for now, and a later step attaches the export.
   const isAttachedLater = storage.kind === 'nfs' && storage.options !== undefined
   const expected = buildStorageLocationSettings(isAttachedLater ? { kind: 'local' } : storage)
   const hasOwnStorage = { ...settings, is: { storage: expected } }

@@ -1,4 +1,5 @@
-// The guards that keep a copy of a cluster away from its original. None of them contacts the original's hosts.
+// Safety checks for restoring a backup onto a second cluster (the copy). They refuse a copy that shares hosts, addresses or
+// storage with the original cluster. The checks never contact the original's hosts.
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import { listStorageMarkerQueries } from '../../diagnosis/registry.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
@@ -12,7 +13,10 @@ import { copyHostQuery } from '../../products/copy/facts.ts'
 import type { ClusterAddress, DataPlace, Original } from '../../playbook/copy.ts'
 import { doFoldersOverlap, listDataPlaces, wouldOverwrite } from './dataPlaces.ts'
 
-/** 'part' restores a single volume or service into a running environment, without any of the registry's settings. */
+/**
+ * How much of a backup is restored onto the second cluster. 'part' means a single volume or service, which is restored into a
+ * running cluster without any of the registry's settings.
+ */
 export type CopyExtent = 'whole' | 'part'
 
 const HELP_BY_SECTION: { readonly [section: string]: string } = {
@@ -44,7 +48,7 @@ function checkAddresses(
   return guarded.flatMap(own => {
     const isCovered = (address: string) =>
       [own.address, ...listAliases(own, true)].some(one => covers(one, address))
-    // Both may use the same object store: `checkPlaces` compares their buckets.
+    // The two clusters may use the same object store server. `checkPlaces` verifies that their buckets differ.
     const twin = original.addresses
       .filter(other => !(own.isObjectStore && other.isObjectStore))
       .find(other => [other.address, ...listAliases(other, false)].some(isCovered))
@@ -74,8 +78,8 @@ function describeWhatMustDiffer(topology: Topology) {
 }
 
 /**
- * Refuses a share or bucket on which both clusters keep data.
- * Any other share that both can write to is an error that can be accepted.
+ * Refuses a share or bucket in which both the copy and the original cluster would keep data.
+ * Any other share that both clusters can write to is an error too, but the playbook can override that error with `accept:`.
  */
 function checkPlaces(
   { name }: Topology,
@@ -106,7 +110,10 @@ function checkPlaces(
   return [...new Map(findings.map(finding => [finding.message, finding])).values()]
 }
 
-/** Compares the two playbooks. Their folders of backups must be absolute. */
+/**
+ * Reports names, addresses and storage locations that the playbook of a cluster's copy shares with the original's playbook.
+ * The caller must have made the backup folders in both playbooks absolute paths.
+ */
 export function checkPlaybooksAreApart(
   copy: Topology,
   original: Topology,
@@ -142,14 +149,15 @@ export function listCopyQueries(topology: Topology) {
 export const readCopyHost = (topology: Topology, facts: Facts, host: HostName) =>
   lookUpAnswer(buildHostQuery(topology, host), facts)
 
-/** Lists the addresses that the copy's hosts find for a name. */
+/** Returns the IP addresses to which the given host name resolves on the hosts of the cluster's copy. */
 export function resolveOnHosts(topology: Topology, facts: Facts, name: string): readonly string[] {
   const lines = lockableHosts(topology).flatMap(host => readCopyHost(topology, facts, host)?.name ?? [])
   return lines.filter(line => line.startsWith(`${name} `)).map(line => line.slice(name.length + 1))
 }
 
 /**
- * Uses the answers of the copy's hosts to detect the original under other names and addresses.
+ * Detects overlaps between a cluster's copy and the original cluster that the two playbooks do not show, such as one machine with
+ * two names. It uses what the copy's hosts report, such as their interface addresses and DNS lookups.
  * @param volumes the volumes to restore; undefined if the whole backup is restored
  */
 export function checkHostsAreApart(

@@ -1,5 +1,5 @@
-// Collects from the original's playbook everything that points at that cluster.
-// The guards, warnings and cut-off all use the result.
+// Collects the addresses, storage locations and step names of the original cluster from its playbook.
+// A restore onto a second cluster uses them for its safety checks, and to block traffic to the original.
 import type { Original } from '../../playbook/copy.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listClusterAddresses } from '../../products/copy/addresses.ts'

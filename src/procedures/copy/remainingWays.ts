@@ -1,4 +1,5 @@
-// Reports the routes to the original that a copy's guards cannot rule out, and the features that the copy lacks.
+// Reports the ways in which a restored copy of a cluster might still reach the original cluster, and what will not work on the
+// copy because it is isolated from the original.
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -75,7 +76,10 @@ function checkNamesResolve(topology: Topology, facts: Facts, original: Original)
   ]
 }
 
-/** The original's hosts are never contacted, so their IPv6 addresses can only be found by resolving their names. */
+/**
+ * Reports hosts of the copy that might reach the original cluster over IPv6. runbook never contacts the original's hosts, so it
+ * knows their IPv6 addresses only from the playbook or from DNS.
+ */
 function checkIpv6AddressesAreKnown(
   topology: Topology,
   facts: Facts,

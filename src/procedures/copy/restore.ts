@@ -23,15 +23,22 @@ import { checkCutOff, checkNoStepsAreShared, warnOfReplacedClients } from './rem
 import { tolerateRisk } from '../../findings/finding.ts'
 
 /**
- * True if the restore cuts the hosts off from the original. A partial restore does so only if the playbook has a `copy` section.
+ * True if a restore onto a second cluster blocks that cluster's traffic to the original cluster. A full restore always does. A
+ * restore of a single volume or service does so only if the playbook has a `copy` section.
  */
 export const isCutOff = ({ copy }: Topology, { only }: RestoreSource): boolean => !only || copy !== undefined
 
-/** True if the backup has no images, and the copy has no shared storage that could hold them already. */
+/**
+ * True if the restored registry will have no images: the backup contains none, and the target cluster has no shared storage that
+ * could already hold them.
+ */
 export const lacksImages = ({ storage }: Topology, { images }: BackupSet): boolean =>
   images?.kind !== 'copy' && storage.kind === 'local'
 
-/** Returns the products that restore another cluster's set: the guards and the cut-off, and then those of any restore. */
+/**
+ * Returns the plugins for restoring one cluster's backup onto another cluster. The first plugin runs the safety checks and blocks
+ * traffic to the original cluster. The plugins of a normal restore follow.
+ */
 export function productsForCopy(source: RestoreSource): readonly Product[] {
   const { only } = source
   const cutOff: Product = {
@@ -72,10 +79,10 @@ function adaptToCopy(product: Product, source: RestoreSource): Product {
     )
   if (product.name === volumes.name && !source.only)
     return withPlanner(product, context => converge(context).flatMap(withShareChecked))
-  // A registry that has its tags without their images cannot pass a client's test.
+  // If the images are not restored, the registry has tags without layers and would fail the push and pull test. So skip the test.
   if (product.name === acceptance.name)
     return { ...product, wanted: topology => product.wanted(topology) && !lacksImages(topology, source.set) }
-  // Advice on making backups is for the original.
+  // Keep only the errors. Warnings about how backups are configured concern the original cluster, not its copy.
   if (product.name === backup.name)
     return {
       ...product,
@@ -86,8 +93,8 @@ function adaptToCopy(product: Product, source: RestoreSource): Product {
 }
 
 /**
- * A folder that was empty at planning time may be the original's share by now, since any custom step can mount one.
- * Check it again.
+ * Adds a step that checks, just before a folder is restored, that the folder is not a network share with data.
+ * The folder was empty at planning time, but a user-defined step may have mounted the original cluster's share there since.
  */
 function withShareChecked(step: Step): readonly Step[] {
   const { kind, host, needs, notes = [] } = step

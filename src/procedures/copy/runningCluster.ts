@@ -1,4 +1,5 @@
-// A full restore replaces nothing that works. On a running cluster, its only effect would be to cut that cluster off.
+// A full restore of another cluster's backup is refused if the target cluster already runs. A full restore never replaces
+// anything that works, so it would do little more than block the target's traffic to the other cluster.
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import type { Context } from '../../compile/product.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -17,7 +18,10 @@ import { mustRestoreVolumesIntoRunningSwarm } from '../restore/scope.ts'
 import type { RestoreSource } from '../restore/steps.ts'
 import { readCopyHost } from './findings.ts'
 
-/** Records the backup's name on a host, so that a failed restore may be repeated. An empty name removes the record. */
+/**
+ * Saves the backup's name on a host while the restore is unfinished, so that a failed restore can be retried although the cluster
+ * already runs. An empty name deletes the saved name.
+ */
 export const buildNoteUnfinishedOp = (backupName: string): Op =>
   scriptOp(noteUnfinishedScript, 'runbook-copy-unfinished', [backupName], 60)
 
@@ -37,7 +41,10 @@ export function buildFinishSteps({ topology, after }: Context): readonly Step[] 
   }))
 }
 
-/** Refuses a whole copy onto a running cluster, which it would cut off. */
+/**
+ * Refuses a full restore of another cluster's backup onto a cluster that already runs, because the restore would restrict the
+ * running cluster's network traffic.
+ */
 export function checkNoClusterRuns(
   topology: Topology,
   facts: Facts,
@@ -48,7 +55,7 @@ export function checkNoClusterRuns(
   if (topology.isResumed || answers.some(({ unfinished }) => unfinished.includes(set.set))) return []
   const hasSwarm = listClusterManagers(topology).some(host => isActiveNode(facts, host))
   const wasApplied = answers.some(({ cluster }) => cluster.includes(name))
-  // The package alone proves nothing, because it stays installed after a wipe or a reset.
+  // An installed registry package does not prove that a registry runs here, because the package survives a wipe or a reset.
   const hasRegistry = registry?.hosts.some(host => {
     const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
     return member && (member.serves || member.loaded || wasApplied)

@@ -1,4 +1,5 @@
-// The plans that claim and wipe the spare hosts of a drill. A `reset` would keep volumes and images, and stop at a half-made copy.
+// Plans that reserve and wipe the spare hosts onto which a drill restores a backup.
+// `runbook reset` cannot do the wiping, because it keeps volumes and images, and fails on a half-restored cluster.
 import { disableProduct, emptyProduct } from '../../compile/idle.ts'
 import type { Product, StepPlanner } from '../../compile/product.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -54,7 +55,7 @@ export function buildCheckStep({
   return buildDrillStep({ kind: 'drill.check', host, title }, command, [], timeoutSeconds)
 }
 
-/** Returns products that run the planners one after the other, behind all guards. */
+/** Returns plugins that first run the safety checks for spare hosts, and then run the given planners in order. */
 function guardInOrder(planners: readonly StepPlanner[], isRestoreAhead = true): readonly Product[] {
   const always = { ...emptyProduct, name: 'spare', wanted: () => true }
   const guards: Product = {
@@ -130,7 +131,10 @@ const onlyAfterEarlierDrill =
       : []
   }
 
-/** Claims the hosts, and wipes what an earlier drill has left. A storage with the user's own copy of the images is not claimed. */
+/**
+ * Reserves the spare hosts for a drill, and wipes whatever an earlier drill has left on them.
+ * If the backup contains no images, the storage is not reserved, because it may hold images that the user has copied there.
+ */
 export function productsToClaimSpareHosts(source: RestoreSource, drillId: string): readonly Product[] {
   const claimHosts: StepPlanner = ({ topology, after }) => {
     const command = scriptCommand(claimScript, 'runbook-copy-claim', [
