@@ -16,8 +16,8 @@ import { listWanted } from '../../diagnosis/nextMove.ts'
 import { listNewcomers } from '../../diagnosis/groups.ts'
 
 /**
- * If an empty member replaces a lost host, lists all empty members.
- * The service does not know the new host, and can change its members only once it runs.
+ * Lists the members without data that must wait until a fully stopped service is running again. The list is empty unless a new
+ * host replaces a lost host: the service does not know the new host, and can change its member list only while it runs.
  */
 export function listHostsToAddAfterColdStart(
   topology: Topology,

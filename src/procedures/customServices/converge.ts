@@ -34,8 +34,8 @@ import { planMemberChanges } from './membership.ts'
 import { buildServiceStep } from './steps.ts'
 
 /**
- * Custom steps install a service.
- * These steps do the rest: bootstrap it or change its members, wait for them, and record its cluster id.
+ * Plans what a service under `services:` needs after the user's own steps have installed it: bootstrapping it or changing its
+ * members, waiting until the members are healthy, and saving its cluster id on each member.
  */
 export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
   listCustomServices(topology).flatMap(service => {
@@ -55,7 +55,8 @@ export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
   })
 
 /**
- * Reopens the ports that an abandoned restore has left closed. `apply` refuses to run until the user has accepted that data loss.
+ * Plans reopening a member's ports. A restore closes them to clients, and an abandoned restore leaves them closed.
+ * `runbook apply` gets this far only after the user has accepted the data loss from the abandoned restore.
  */
 function planOpeningOfPorts(service: CustomService, member: ServiceMember, facts: Facts): readonly Step[] {
   const query = serviceDataQuery(service, member)
@@ -71,8 +72,8 @@ function planOpeningOfPorts(service: CustomService, member: ServiceMember, facts
 }
 
 /**
- * Steps with `after: services` may create a new cluster's id, or the data that its client reads.
- * So wait for both after those steps.
+ * Saves the ids of new clusters, and waits until the services answer a client. This runs after the user's steps with
+ * `after: services`, because those steps may create the cluster id, or the data that the test client reads.
  */
 export const finishServices: StepPlanner = context => [
   ...recordIdsOfNewClusters(context),
@@ -104,7 +105,10 @@ const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
     })
   })
 
-/** A goal cannot express "on any member". Instead, the step is skipped if the member that serves now still does. */
+/**
+ * Plans a wait until any one member answers a client. A step's `goal` cannot express "any member", so the step has none. Instead,
+ * the step is skipped if the member that answered at planning time still answers.
+ */
 function planWaitForAnyMember(
   service: CustomService,
   awaited: readonly ServiceMember[],
@@ -113,7 +117,7 @@ function planWaitForAnyMember(
 ): readonly Step[] {
   const checks = awaited.map(member => buildServesCheck(service, member))
   const likeliest = checks.find(check => checkHolds(check, facts)) ?? checks[0]
-  // A member that is stopped on purpose may be the one that serves.
+  // Skip the wait if the playbook stops a member on purpose, because that member may be the only one that would answer.
   if (!likeliest || awaited.length < service.members.length) return []
   const step = buildServiceStep(service, likeliest.host, {
     kind: 'service.answer',
@@ -127,7 +131,7 @@ function planWaitForAnyMember(
   return [step]
 }
 
-/** Lists the members that custom steps do not stop on purpose. */
+/** Lists the members to wait for: all members, except those that the playbook's own steps deliberately leave stopped. */
 function listAwaitedMembers(
   topology: Topology,
   service: CustomService,

@@ -34,7 +34,7 @@ export function planRecordingClusterId(
   const id = findExpectedClusterId(service, facts)
   const healthy = service.members.find(peer => checkHolds(buildHealthyCheck(service, peer), facts))
   const referenceMember = healthy ?? service.members[0] ?? member
-  // A healthy member may still be fetching the data that has the id.
+  // Wait for the cluster id to appear, because a member can be healthy before it has replicated the data that contains the id.
   const awaited = new Set(id === undefined ? [referenceMember, member] : [member])
   const hasId = [...awaited].flatMap(one => listHasIdChecks(service, one))
   const recordId = buildRecordClusterIdOp(service, member, id ?? readIdAtRunTime(service, referenceMember))

@@ -39,7 +39,8 @@ export function listServiceMembers(topology: Topology, facts: Facts): readonly M
   return listCustomServices(topology).flatMap(service => {
     const membershipStepIds = idsOf(planMembershipStepsBeforeStart(topology, service, facts))
     const failingDueToEdit = listHostsThatMayFailDueToPlaybookEdit(topology, service, facts)
-    // A cold start that leaves out some members ends without a majority, so no other change may run in the same stage.
+    // If a fully stopped service is started with only some of its members, it has no majority at the end of that plan.
+    // So treat all members as waiting for a quorum, which keeps every other change out of the plan.
     const startsInPart = listHostsToAddAfterColdStart(topology, service, facts).length > 0
     const awaitingQuorum = startsInPart
       ? service.members.map(({ host }) => host)
@@ -57,7 +58,8 @@ export function listServiceMembers(topology: Topology, facts: Facts): readonly M
 }
 
 /**
- * True if the member has served before, still has its data, and is stopped. Its cluster id is recorded only once it has served.
+ * True if the member is stopped but otherwise intact: it has worked before and still has its data.
+ * A saved cluster id proves that it has worked, because runbook saves the id only on a working member.
  */
 function isOnlyStopped(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   const hasServed =
@@ -67,7 +69,8 @@ function isOnlyStopped(service: CustomService, member: ServiceMember, facts: Fac
 }
 
 /**
- * Lists the hosts that wait for a quorum. While too few members run, they cannot be healthy, and no empty member can be added.
+ * Lists the hosts that cannot be repaired while too few of the service's members run for a quorum.
+ * Without a quorum, a running member cannot become healthy, and a member without data cannot be added.
  */
 function listHostsAwaitingQuorum(service: CustomService, facts: Facts) {
   const readHealth = (member: ServiceMember) => lookUpAnswer(healthQuery(service, member), facts)
@@ -84,14 +87,17 @@ function listHostsAwaitingQuorum(service: CustomService, facts: Facts) {
 }
 
 /**
- * Lists the hosts whose failure may come from a playbook edit. runbook keeps no record of `services`, so it goes by two signs: no
- * host has the unit, or a quorum runs without any healthy member.
+ * Lists the hosts on which a service may be failing because of a playbook edit, and not because of damage. runbook does not save
+ * the last applied `services:` section, so it guesses from two signs:
+ * - No host has the systemd unit.
+ * - Enough members run for a quorum, but none passes the health check.
  */
 function listHostsThatMayFailDueToPlaybookEdit(topology: Topology, service: CustomService, facts: Facts) {
   const hosts = service.members.map(({ host }) => host)
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
   const isUnitMissingEverywhere = answers.every(health => health === null)
-  // A repair never bootstraps an empty service. If the service has backups, a restore installs it on all members, and asks first.
+  // A repair must never start a service from scratch with no data, so it leaves these hosts alone.
+  // The exception is a service with backups: a restore installs it on all members, after asking for confirmation.
   if (isUnitMissingEverywhere || isLeftWithEmptyMembers(service, facts))
     return listBackedUpServices(topology).includes(service) ? [] : hosts
   const runningHosts = hosts.filter((_, i) => answers[i]?.unit === 'running')
@@ -108,7 +114,7 @@ export function planMembershipStepsBeforeStart(
   return [...planColdStart(topology, service, facts), ...planMemberChanges(topology, service, facts).first]
 }
 
-/** Returns one member for each host and unit. */
+/** Describes the current state of a service's members, with one entry per host and systemd unit. */
 export function describeMembers(service: CustomService, facts: Facts): readonly Member[] {
   const { name, needs, units, packages, withinSeconds } = service
   const state = diagnoseCustomService(service, facts)
@@ -129,7 +135,7 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
       returnSeconds: withinSeconds,
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
-      // A member can become healthy on its own once another one is healthy.
+      // Count a failing member as down only while another member is healthy, because only then can it become healthy by itself.
       isDownInLiveGroup:
         state.up > 0 && (isDown || explainWhyClientsAreRefused(service, member, facts) !== undefined),
       ...(unexplainedFault && { unexplainedFault }),
@@ -137,7 +143,10 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
   })
 }
 
-/** Describes which of a member's commands gives no answer, as text that follows "NAME on HOST". Ignores unreachable hosts. */
+/**
+ * Returns a message if one of a member's commands (`healthy`, `identity` or `leader`) gives no usable answer. The message is
+ * worded to follow "NAME on HOST". Returns undefined for an unreachable host.
+ */
 export function explainInconclusiveCommand(
   service: CustomService,
   member: ServiceMember,
@@ -159,14 +168,20 @@ export function explainInconclusiveCommand(
   return reply?.passes === null ? `could not tell whether it leads: 'leader' ${reply.why ?? ''}` : undefined
 }
 
-/** True if no member has ever had an id, and `identity` prints none here: a later step may create it. */
+/**
+ * True if the cluster has no id yet: no member has ever had one, and this member's `identity` command prints nothing.
+ * That is not an error, because a later step may create the id.
+ */
 function isClusterIdYetToBeCreated(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   const { notedId: idRecordedByEarlierRun, observedId: idOnAnyMember } = compareClusters(service, facts)
   const memberReportsNoId = lookUpAnswer(identityQuery(service, member), facts)?.id === ID_OF_EMPTY_MEMBER
   return memberReportsNoId && idRecordedByEarlierRun === undefined && idOnAnyMember === undefined
 }
 
-/** Describes a healthy member that does not serve clients as the others do, as text that follows "NAME on HOST". */
+/**
+ * Returns a message if a member passes its health check but fails the `client.read` test.
+ * The message is worded to follow "NAME on HOST".
+ */
 export function explainWhyClientsAreRefused(
   service: CustomService,
   member: ServiceMember,
@@ -198,7 +213,7 @@ function findUnexplainedFault(
   const running = service.members.filter(
     one => lookUpAnswer(healthQuery(service, one), facts)?.unit === 'running',
   )
-  // If too few members run, the lack of a quorum explains why they are not healthy.
+  // If too few members run for a quorum, this member is expected to be unhealthy, so there is nothing to report.
   if (health?.unit !== 'running' || health.healthy || running.length < service.needed) return undefined
   const stop = `systemctl stop ${service.units.join(' ')}`
   const help =

@@ -22,20 +22,22 @@ import { buildListedCheck, listNameAndAddress } from '../../products/customServi
 import { listChecksThatMemberHasRejoined } from './returnChecks.ts'
 import { buildServiceStep } from './steps.ts'
 
-/** A service may refuse a change of its members for some seconds after the last one, as etcd does. */
+/**
+ * Membership changes are retried, because a service such as etcd refuses a change for a few seconds after the previous change.
+ */
 const RETRIES = { retries: 3 }
 
 interface MemberChanges {
-  /** The steps that come before custom steps start a member. */
+  /** The additions and removals that run before the user's own steps start any member. */
   readonly first: readonly Step[]
-  /** The steps that wait until all of the playbook's members are healthy. */
+  /** The removals that run after all of the playbook's members have become healthy. */
   readonly last: readonly Step[]
   readonly findings: readonly Finding[]
 }
 
 /**
- * Plans additions and removals. Former members that are not known to run are removed before any join, if the others keep the
- * quorum. All other former members are removed last.
+ * Plans the steps that add and remove members of a service. A departing member that is not known to be running is removed before
+ * any new member joins, provided that the remaining members keep a quorum. All other departing members are removed last.
  */
 export function planMemberChanges(topology: Topology, service: CustomService, facts: Facts): MemberChanges {
   const { prune, givenUp = [] } = topology
@@ -60,11 +62,11 @@ export function planMemberChanges(topology: Topology, service: CustomService, fa
   const staying = former.filter(member => !leaving.includes(member))
   const size = members - leavingFirst.length
   const joinsWhileRunning = !hasCommand(service, 'members.add')
-  // A service with one member cannot grow without briefly losing its quorum, so allow that.
+  // Adding a second member always costs a single-member service its quorum for a moment, so that case is allowed.
   const mayAdd =
     size === 1 || joinsWhileRunning || up + emptied.length >= countNeededMembers(quorum, size + 1)
   const remove = (member: FormerMember): Step => buildRemoveStep(service, peer, member, facts)
-  // The member may have been the leader, so its removal ends when the others are healthy again.
+  // The removed member may have been the leader, so a removal step ends only when the remaining members are healthy again.
   const awaitHealth = {
     await: service.members.map(member => buildHealthyCheck(service, member)),
     withinSeconds: service.withinSeconds,
@@ -135,7 +137,7 @@ function buildRemoveWipedMemberStep(
     kind: 'service.remove',
     title: `Remove ${member.host}, which has lost its data, from ${service.name}`,
     notes: [`by: ${withoutStrictness(peer.commands['members.remove'] ?? '')}`],
-    // Installing the package may have started the member since the plan was made.
+    // Skip the removal if the member is healthy by now. Installing its package may have started it after the plan was made.
     ...skipStepIf(buildHealthyCheck(service, member)),
     run: [buildRemoveMemberOp(service, peer, listNameAndAddress(member))],
     goal: [buildListedCheck(service, peer, listNameAndAddress(member), isListed)],

@@ -5,7 +5,9 @@ import type { CustomService, ServiceMember } from '../../products/customServices
 import { buildHealthyCheck, buildServesCheck } from '../../products/customServices/facts.ts'
 import { identityQuery } from '../../products/customServices/identity.ts'
 
-/** Lists the checks that a member is back: it is healthy, belongs to the same cluster as before, and serves a client. */
+/**
+ * Lists the checks that show that a member has rejoined: it is healthy, has the same cluster id as before, and answers a client.
+ */
 export function listChecksThatMemberHasRejoined(
   service: CustomService,
   member: ServiceMember,

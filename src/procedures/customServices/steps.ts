@@ -2,7 +2,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { CustomService } from '../../products/customServices/declared.ts'
 
-/** Builds a step of a declared service, whose `needs` the caller sets. */
+/** Builds a step for a service under `services:`, with default values filled in. The caller sets the dependencies (`needs`). */
 export function buildServiceStep(
   { name }: CustomService,
   host: HostName,
