@@ -7,7 +7,9 @@ import { giveUpScript } from './scripts.ts'
 
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
-/** A step can run several commands; the one that does the rebuilding has `argOfRebuildCommand` among its arguments. */
+/**
+ * A step can run several commands. `argOfRebuildCommand` is an argument that identifies the command that rebuilds the cluster.
+ */
 type ClusterRebuild = { argOfRebuildCommand: string; listOldMembers: typeof listClusterManagers }
 
 /** The kinds of steps that rebuild a cluster from one surviving member. */

@@ -77,8 +77,8 @@ export function buildCanaries(topology: Topology, from: HostName): Canaries | un
 }
 
 /**
- * Builds a request that passes if `url`, after redirects, answers in time with a status below 400.
- * If `url` is a stack's `client`, it is run in the same way as by `status`.
+ * Builds a drill's test request, which passes if `url` answers in time with an HTTP status below 400, following redirects.
+ * If `url` is the `client` check of a stack, the request is sent exactly as `runbook status` sends it.
  */
 export function buildUrlCanary(url: string, from: HostName, stacks: Topology['stacks'] = []): CanaryRequest {
   const argv = stacks.some(({ request }) => request === url)
@@ -93,7 +93,10 @@ export function buildUrlCanary(url: string, from: HostName, stacks: Topology['st
   }
 }
 
-/** Runs the command $1, whose output may hold secrets. For `find` in $2, no output means that the key is absent. */
+/**
+ * Script that runs a service's test command ($1) and hides its output, which may contain secrets.
+ * If the action ($2) is `find`, empty output means that the test key is missing.
+ */
 const CLIENT_SCRIPT = `value=$(timeout -k 1 ${URL_TIMEOUT_SECONDS} sh -c "$1" 2>/dev/null </dev/null) || exit 1
 [ "$2" != find ] || [ -n "$value" ] || { echo absent; exit 3; }`
 

@@ -18,7 +18,8 @@ export const injectFaultScript = embedScript('procedures/faults/injectFault.sh',
 })
 
 /**
- * Replaces a procedure's command on simulated hosts, where it repairs what the faults have broken. It never runs on a real host.
+ * On simulated hosts, a drill runs this script instead of the user's own recovery commands, and the simulator then repairs
+ * whatever the drill has broken. The script never runs on a real host.
  */
 export const ASSUMED_REPAIR_SCRIPT_NAME = 'runbook-drill-assume'
 
@@ -38,7 +39,10 @@ export const giveUpScript = `dir=${FAULTS_DIR}/$1
 [ ! -e "$dir/undone" ] || [ -e "$dir/stays-off" ] || { echo "runbook: fault $1 is undone, so this host is back" >&2; exit 4; }
 [ ! -e "$dir/off" ] || { ln -f "$dir/undo" "$dir/back" && mv -f "$dir/off" "$dir/undo"; }`
 
-/** Prints `ID STATE` or `ID undone BY [off]` for every fault on the host, then `end`. Read-only. */
+/**
+ * Read-only script that prints one line per injected fault on the host, followed by `end`. A line is `ID STATE`, or
+ * `ID undone WHO` for a fault that was undone. A trailing `off` means that the host's services were left stopped.
+ */
 export const listFaultsScript = `[ -e ${FAULTS_DIR} ] || { echo end; exit 0; }
 cd ${FAULTS_DIR} || exit
 for dir in *; do
