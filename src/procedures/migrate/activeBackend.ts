@@ -57,7 +57,10 @@ function findActiveBackend(
   return usesOpenRegistry.includes(false) ? 'both' : 'the open-source registry'
 }
 
-/** Reports an error unless clients currently use the registry that the migration copies from. */
+/**
+ * Reports an error unless the load balancers send clients to the migration's source: DTR, or the open-source registry when
+ * migrating back.
+ */
 export function checkActiveBackend(
   way: 'copy' | 'cutover' | 'back',
   topology: Topology,

@@ -19,7 +19,8 @@ function buildHarborRuleSelectors(
     exceptTags.length === 0
       ? { decoration: 'matches', pattern: '**' }
       : { decoration: 'excludes', pattern: joinPatterns(exceptTags) }
-  // `untagged` says whether the pattern matches such images, so its sense is reversed in a rule that excludes.
+  // Harbor's `untagged` flag says whether the tag pattern also matches images without a tag.
+  // To skip those images, the flag must be false for a 'matches' pattern and true for an 'excludes' pattern.
   const extras = JSON.stringify({ untagged: exceptTags.length > 0 })
   return {
     tag_selectors: [{ kind: 'doublestar', ...tags, ...(skipsUntagged && { extras }) }],

@@ -30,7 +30,7 @@ export interface DtrMirror {
   readonly remoteRepository: string
   /** The authority of the remote registry's certificate, in PEM format. */
   readonly ca?: string
-  /** True if that certificate is not checked. */
+  /** True if the remote registry's TLS certificate is not verified. */
   readonly insecure?: boolean
   /** True if DTR's mirroring policy filters or renames tags. */
   readonly isSelective: boolean
@@ -57,7 +57,7 @@ export interface DtrSettings {
   /** DTR's webhooks. `scope` is the repository or namespace that a webhook watches, or '' for all. */
   readonly webhooks: readonly { readonly event: string; readonly scope: string; readonly url: string }[]
   readonly administrators: readonly string[]
-  /** The teams and owners whose members come from an LDAP search, for which Harbor has no counterpart. */
+  /** The teams and owner groups whose members DTR finds with an LDAP search filter. Harbor has no such feature. */
   readonly searches: readonly { readonly team: string; readonly filter: string }[]
   /** The settings that could not be read from DTR, each with the reason. */
   readonly unread: readonly string[]
@@ -192,7 +192,10 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
   return { projects: Object.fromEntries(projects), reasons, notMigrated: [...new Set(notMigrated)] }
 }
 
-/** Lists the repositories of a DTR namespace that belong in the project of that name, even if `--only` leaves them for later. */
+/**
+ * Lists the repositories of a DTR namespace that will end up in the Harbor project of the same name.
+ * The `--only` filter is ignored, because the repositories that it excludes may be migrated later.
+ */
 function listRepositoriesStayingInProject(
   project: string,
   repositories: readonly DtrRepository[],

@@ -184,7 +184,9 @@ function withSection(section: string, steps: readonly Step[]): readonly Step[] {
   return steps.map(step => ({ ...step, section }))
 }
 
-/** Adds the untagged images that swarm services use; none if the services could not be read. */
+/**
+ * Adds the untagged images that swarm services use to the list of images to copy. Adds nothing if the services could not be read.
+ */
 function withImagesInUse(
   images: readonly string[],
   dtrTopology: DtrTopology,
