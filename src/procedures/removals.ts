@@ -25,7 +25,7 @@ function mayGiveUpHost(step: Step, host: HostName, { roles }: Topology, facts: F
   return nodes.some(({ id, hostname }) => hostname === host && expectsNodeToBeGone(id))
 }
 
-/** Lists those of the lost hosts that a recovery's steps remove from the swarm or from DTR. */
+/** Lists the lost hosts that the given recovery steps remove from the swarm or from DTR. */
 export function listLostHostsRemovedBySteps(
   steps: readonly Step[],
   lostHosts: readonly HostName[],

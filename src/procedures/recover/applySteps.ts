@@ -28,7 +28,10 @@ function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts 
   )
 }
 
-/** Leaves out the dropped replicas whose engines are stopped. `site-rejoin` handles those. */
+/**
+ * Returns a copy of the playbook without the replicas that DTR has removed and whose Docker Engine is stopped.
+ * `runbook recover site-rejoin` brings those replicas back.
+ */
 function withoutDroppedReplicas(topology: Topology, facts: Facts): Topology {
   const { dtr } = topology
   const dropped = listStoppedReplicasDroppedByDtr(topology, facts).map(({ id }) => id)
@@ -38,10 +41,13 @@ function withoutDroppedReplicas(topology: Topology, facts: Facts): Topology {
 
 /** Reuses the steps of `runbook apply`. */
 export const reuseApplySteps = reuseSteps.bind(undefined, products)
-/** Reuses the steps of the stage `converge`, which spare healthy members. */
+/** Like `reuseApplySteps`, but without the steps that would change a healthy cluster member. */
 export const reuseConvergeSteps = reuseSteps.bind(undefined, productsForConverge)
 
-/** Limits the products' steps to the given kinds, and to hosts that are neither lost nor dropped by an earlier recovery. */
+/**
+ * Builds a recovery from the steps that the given plugins normally plan. It keeps only the listed step kinds, and skips the hosts
+ * that are lost or that an earlier recovery has removed from the cluster.
+ */
 function reuseSteps(
   source: readonly Product[],
   kinds: { readonly [product: string]: readonly KindName[] },
@@ -58,7 +64,8 @@ function reuseSteps(
     if (allowedKinds.length > 0) work.push('rebuild')
     if (allowedKinds.some(kind => getEffects({ kind }).joins === 'manager')) work.push('joinManager')
     const isWanted = (topology: Topology): boolean => product.wanted(withoutLost(topology))
-    // A recovery must not upgrade Docker, nor leave a replica drained, so prefer a product's planner 'present'.
+    // Use the plugin's 'present' planner if it has one.
+    // The normal planner could upgrade Docker or leave a replica drained, and a recovery must do neither.
     const planner = product.planners['present'] ?? product.planners.converge
     return {
       productName: product.name,

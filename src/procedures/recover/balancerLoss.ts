@@ -87,8 +87,8 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
 })
 
 /**
- * Plans only the load balancers. Nothing here starts backends, so it waits only for those that serve.
- * The others stay in the configuration, ready for their return.
+ * Plans the load balancers and nothing else. Since this plan starts no backends, it waits only for the backends that already
+ * work. The backends that are down stay in the configuration, so that they get traffic once they return.
  */
 function convergeOnlyBalancers(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
@@ -97,7 +97,8 @@ function convergeOnlyBalancers(lostHosts: readonly HostName[]): StepPlanner {
     const leftOut = lostHosts.filter(host => spec?.kind === 'external' || spec?.hosts.includes(host))
     const topology = withoutLostHosts(whole, leftOut)
     const awaitedPools = listPools(topology).map(pool => {
-      // DTR's replicas may be down only because the load balancer is, so wait for them too.
+      // While UCP's load balancer is unreachable, DTR's replicas may be down for that reason alone.
+      // They may recover once the load balancer is back, so wait for them too.
       const mayRecover = pool.product === 'dtr' && isUcpBalancerUnreachable(topology, facts)
       const away = [...lostHosts, ...(mayRecover ? [] : listDownMembers(topology, facts, pool))]
       return { ...pool, servers: pool.servers.filter(({ host }) => !away.includes(host)) }
@@ -128,7 +129,8 @@ function listDownMembers(topology: Topology, facts: Facts, pool: Pool): readonly
 }
 
 /**
- * This recipe configures the playbook's backends. If the playbook has an unapplied edit, it may be that none of them serves yet.
+ * Returns a reason to refuse this recovery if it would leave clients without a working backend. The recovery configures the
+ * backends that the playbook lists, and after an unapplied playbook edit, none of those may be working yet.
  */
 function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
   const hasServingMember = (pool: Pool): boolean =>
@@ -154,7 +156,7 @@ function listUnlistedRegistryHosts(topology: Topology, facts: Facts): readonly H
 function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): string | undefined {
   if (!registry) return undefined
   const [port, scheme] = [registry.port, getUrlScheme(registry)]
-  // `status` has only the answers to the queries of `apply`.
+  // `runbook status` calls this function too, but runs only the queries of `runbook apply`. So accept either query's answer.
   const findEndpoint = (host: string) =>
     lookUpAnswer(runningQuery(registry, host), facts) ?? lookUpAnswer(endpointQuery(host), facts)
   const endpoints = registry.hosts.flatMap(host => findEndpoint(host) ?? [])
@@ -195,8 +197,8 @@ function listDtrLoginRiskQueries(topology: Topology, facts: Facts) {
 }
 
 /**
- * Before a change that would break DTR's logins, `apply` points them away from the balancers.
- * This recipe does not, so it refuses.
+ * Returns a reason to refuse this recovery if reconfiguring the load balancers would break DTR's logins.
+ * `runbook apply` avoids that by first making DTR bypass the load balancers, but this recovery does not.
  */
 function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)

@@ -27,7 +27,10 @@ export function defineRecoveryRecipe({ recoveryPerProduct, ...recipe }: RecipeDe
   }
 }
 
-/** The recovery's preconditions must be checked only once, so only the last recovered product checks them. */
+/**
+ * Replaces each plugin's normal steps with its recovery steps, and disables the plugins that have none.
+ * The recovery's preconditions are attached to the last plugin only, so that they are checked once.
+ */
 function replaceInstallStepsByRecovery(
   { applies: checkPreconditions }: Pick<Recipe, 'applies'>,
   recoveries: readonly ProductRecovery[],

@@ -20,7 +20,8 @@ export function buildDtrLoginRecovery(lostHosts: readonly HostName[]): ProductRe
     productName: 'dtr',
     listQueries: topology => {
       const ucp = asDtrTopology(withoutLostHosts(topology, lostHosts))?.ucp
-      // The step requires this setting. Queried in the first round, it shares one login with the query of DTR's registration.
+      // The step that repairs the logins needs this UCP setting.
+      // Query it up front, so that it can share one UCP login with the query for DTR's registration.
       const settings = ucp?.managers.slice(0, 1).map(manager => buildAdminSchedulingCheck(ucp, manager))
       return [...(listQueries?.(topology) ?? []), ...(settings ?? [])]
     },
@@ -28,13 +29,15 @@ export function buildDtrLoginRecovery(lostHosts: readonly HostName[]): ProductRe
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
       if (!dtrContext) return []
-      // DTR's installer needs Docker running on every replica's host. A later stage starts it, and then repairs the logins.
+      // DTR's installer needs Docker running on every replica's host. If Docker is stopped on any of them, plan nothing now: a
+      // later plan of the repair starts Docker and then fixes the logins.
       if (dtrContext.installer.dtr.replicas.some(({ host }) => isEngineStopped(facts, host))) return []
       const { database } = dtrContext.changes.membership
-      // Also assess DTR with the lost hosts included, since only that shows that a missing manager is why logins hang.
+      // Check DTR's state again with the lost hosts included.
+      // Only then can the check tell that logins hang because a manager is gone.
       const ofWholeCluster = assessDtr({ topology, facts, lost: lostHosts })?.membership.database
-      // A refused login may just be a wrong password.
-      // Planning the step makes runbook test the password with UCP, and the next round of queries decides.
+      // If DTR refuses the login, the password may simply be wrong. Plan the step anyway, because that makes runbook try the
+      // password against UCP. The next planning pass has UCP's answer, and keeps or drops the step.
       const isUndecided = database === 'refused' && getUcpAnswerToAdminLogin(dtrContext, facts) === undefined
       return [database, ofWholeCluster].includes('no-login') || isUndecided
         ? planLoginRepair({ topology, facts, after }, dtrContext)

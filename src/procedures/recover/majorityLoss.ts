@@ -60,7 +60,8 @@ export function planDtrEmergencyRepair(lostHosts: readonly HostName[]): StepPlan
         replica === survivor ||
         (!reportsNoSwarm(facts, replica.host) && !isEngineStopped(facts, replica.host)),
     )
-    // The survivor keeps its port, which the playbook may have changed. The others join with the playbook's.
+    // The surviving replica keeps its current port, even if the playbook now names another.
+    // The other replicas rejoin on the ports in the playbook.
     const survivorContext = withCurrentPort(createDtrContext(dtrTopology, facts), survivor)
     const dtrSpec = {
       ...dtrTopology.dtr,
@@ -72,8 +73,9 @@ export function planDtrEmergencyRepair(lostHosts: readonly HostName[]): StepPlan
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
     const clearing = hostsWithHelper.map(host => buildRemoveHelperStep({ host }, []))
-    // Without its storage no replica becomes healthy, so repair only the database, which `storage-loss` needs. `status` names the
-    // rest. The same applies if DTR uses a storage that the playbook no longer names, since its state is unknown.
+    // No replica becomes healthy without the image storage. So if the storage is unreadable, repair only the database, which the
+    // `storage-loss` recovery needs, and let `runbook status` report the remaining work. Do the same if DTR uses a storage that
+    // is no longer in the playbook, because that storage's state is unknown.
     if (
       hasFailedToReadSharedStorage(topology, facts, survivor.host) ||
       findMountedNfsExportNotInPlaybook(dtrTopology, facts)
@@ -157,7 +159,8 @@ export function checkRepairPreconditions(
       'the database accepts writes, so it has its quorum: look for another cause of the unhealthy replicas'
     return refuse(reason)
   }
-  // Only the playbook's replicas are asked, on the playbook's ports. Others may have the majority, or newer data.
+  // runbook queries only the replicas and ports that the playbook lists.
+  // A replica on another host or port may hold the quorum or newer data, so refuse the repair in both cases.
   const unlisted = findUnlistedInstalledReplicas(dtrTopology, assessment.membership).map(({ host }) => host)
   if (unlisted.length > 0)
     return refuse(

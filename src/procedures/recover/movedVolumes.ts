@@ -10,8 +10,9 @@ import { stackStepDefaults } from '../../products/stacks/wait.ts'
 import { volumeUsageQuery } from '../../products/volumes/facts.ts'
 
 /**
- * Adds steps around a recovery's joins that pin services to the nodes to which their volumes have moved. A swarm rebuilt from an
- * outdated manager knows only a volume's former node, and would start the service on the old copy as soon as that node joins.
+ * Surrounds the steps that rejoin nodes with steps that pin each service to the node that now holds its volume.
+ * A swarm that was rebuilt from an outdated manager does not know that a volume has moved.
+ * It would start the service on the stale copy as soon as the volume's former node rejoins.
  */
 export function withServicesLedToMovedVolumes(
   { topology, facts }: Context,

@@ -50,8 +50,8 @@ function convergeOnlyRegistry(
 }
 
 /**
- * A member does not start unless its marker file is in the shared folder.
- * This recipe writes none, as the storage may be the wrong one.
+ * A registry host refuses to start unless its marker file exists in the shared folder. This recovery does not write missing
+ * marker files, because the wrong storage may be mounted. So it is refused if a marker file is missing.
  */
 function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryContext): string | undefined {
   const remaining = withoutLostHosts(topology, lost)
@@ -64,8 +64,8 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
 }
 
 /**
- * This recipe changes neither the load balancers nor former members.
- * So it refuses if the plan has an edit that needs them changed, and that the hosts' record cannot keep out.
+ * Returns a reason to refuse this recovery if the playbook has an unapplied edit that the recovery can neither ignore nor
+ * complete. The recovery never changes the load balancers, or hosts that have been removed from the playbook.
  */
 function explainWhyEditMustComeFirst({ topology, facts }: RecoveryContext): string | undefined {
   const { registry } = topology
@@ -73,7 +73,7 @@ function explainWhyEditMustComeFirst({ topology, facts }: RecoveryContext): stri
   const members = listRegistryHostsInRestartOrder(topology, registry, facts)
   if (leavesOldSecretOnFormerMembers(topology, facts, members))
     return 'former members would keep the old secret and their clients, so uploads would fail. An apply with --prune also stops them'
-  // A new secret is no obstacle, since `converge` rolls it out to all members.
+  // A changed `registry.secret` does not block the recovery, because the recovery installs the new secret on all registry hosts.
   const keys = listEditsThatBlockNewRegistryHosts(topology, facts).filter(key => key !== 'registry.secret')
   if (keys.length === 0) return undefined
   return `the members that serve differ from the playbook in ${keys.join(', ')}. Take that edit back, or carry it out with runbook apply`

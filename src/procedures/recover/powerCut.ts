@@ -33,7 +33,10 @@ import { readReplicas } from '../../diagnosis/replicaGroup.ts'
 import { findRecord } from '../../diagnosis/record.ts'
 
 const STARTUP_TIMEOUT_SECONDS = 600
-/** Shorter, since a replica that starts without a quorum may never answer, and the repair has to wait for this timeout. */
+/**
+ * Timeout for starting a minority of DTR's replicas. It is shorter than the normal timeout, because a replica without a quorum
+ * may never answer, and the repair cannot continue until the wait ends.
+ */
 const MINORITY_TIMEOUT_SECONDS = 180
 
 /** Plans starting the stopped Docker Engines and waiting for the swarm managers. Nothing is installed or joined. */
@@ -86,8 +89,8 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
         one => (one.id === id && lookUpAnswer(dtrPingQuery(one), facts)) || [],
       )[0]
     const usable = listUsableReplicas(context)
-    // If a majority already runs, leave the stopped replicas for later.
-    // Once the engines are back and logins work, DTR can tell whether it has dropped them.
+    // If DTR already has a quorum, do not start the stopped replicas yet, because DTR may have removed them from its cluster.
+    // DTR can answer that question only after the Docker Engines are back and logins work.
     const canWait =
       usable.some(replica => pingOf(replica)?.database) &&
       findEnginesToStart(dtrTopology.topology, facts).length > 0
@@ -97,7 +100,8 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const starts = completeReplicas
       .filter(replica => !replica.running)
       .map(replica => buildStartContainersStep(replica, after))
-    // A stopped replica may not report its port, and may not use the playbook's yet. So prefer the replicas whose port is known.
+    // Prefer to wait for replicas whose port is known.
+    // A stopped replica may not report its port, and the port in the playbook may be an edit that has not been applied yet.
     const withKnownPort = completeReplicas.filter(
       ({ id, httpsPort }) =>
         httpsPort !== undefined && dtrTopology.dtr.replicas.some(replica => replica.id === id),
@@ -115,9 +119,10 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       ...starts,
       buildWaitStep({ kind: 'dtr.awake' }, first.host, description, goal, needs, timeoutSeconds),
     ]
-    // A minority has a quorum only if the missing replicas were never members. Wait only for its first answer, which shows that.
+    // At most half of the replicas can run, so there will be no quorum, unless the missing replicas never joined DTR.
+    // Wait only until the replicas answer at all, since their answers show whether they have a quorum.
     if (completeReplicas.length <= listListed(readReplicas(context)).length / 2) {
-      // Do not wait for a replica that was given up and already runs without answering. It never will.
+      // A replica that was declared lost, and that already runs without answering, will never answer. Do not wait for it.
       const givenUp = findRecord(context)?.givenUp ?? []
       const dropped = completeReplicas.filter(
         one => one.running && !pingOf(one) && givenUp.includes(one.host),
@@ -131,7 +136,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       }))
       return startAndWaitUntil('the replicas answer', started, MINORITY_TIMEOUT_SECONDS)
     }
-    // Do not wait for a replica that already runs without answering. It may have been dropped, and then never will.
+    // Do not wait for a replica that is already running but does not answer. If DTR has removed it, it will never answer.
     const mute = completeReplicas
       .filter(one => one.running && !pingOf(one) && starts.length > 0)
       .map(({ id }) => id)
@@ -140,8 +145,8 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const members = Object.fromEntries(
       completeReplicas.flatMap(({ id }) => (mute.includes(id) ? [] : [[id, { fresh: true, present: true }]])),
     )
-    // Listing DTR's replicas needs a login, which fails if the balancer or the UCP manager that verifies it is down.
-    // So find out whether all of them will be running. If not, the list of replicas is not checked.
+    // Listing DTR's replicas needs a login, and a login needs both the load balancer and the UCP manager that verifies it.
+    // So the list of replicas is checked only if the load balancer and all managers will be running.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       diagnoseHost(facts, host).runsAsManager ||
@@ -150,7 +155,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       isUcpBalancerUnreachable(dtrTopology.topology, facts) ||
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       diagnoseSwarm(fullTopology, facts).asleep.some(engine => engine.manager && !willManage(engine.host))
-    // Check every replica's member list, since a dropped replica shows only in the list of another one.
+    // Check the member list that each replica reports, because only the other replicas' lists reveal that a replica was removed.
     const reporters = mayLoginFail ? [] : awaited
     const goal: readonly Check[] = [
       ...awaited.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
@@ -160,7 +165,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-/** Leaves out the replicas that have missed writes, if the record says that a recovery has given them up. */
+/** Wraps a planner so that it does not start replicas that have missed writes and that an earlier recovery has declared lost. */
 function keepStaleReplicasOff(
   createPlanner: (lostHosts: readonly HostName[]) => StepPlanner,
   lostHosts: readonly HostName[],
@@ -175,7 +180,10 @@ function keepStaleReplicasOff(
   }
 }
 
-/** Including the quorums makes the plan lock the managers, which keeps other runs off the cluster. */
+/**
+ * Keeps a plugin's quorum checks while the swarm has a leader.
+ * A plan with these checks locks the managers, which keeps other runbook runs off the cluster.
+ */
 function keepQuorumsIfSwarmHasLeader({ quorums }: ProductRecovery): NonNullable<ProductRecovery['quorums']> {
   return (topology, facts) =>
     quorums && diagnoseSwarm(topology, facts).quorum === 'held' ? quorums(topology, facts) : []

@@ -87,7 +87,8 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
       isActiveNode(facts, candidate) ||
       ['waiting', 'joining'].includes(diagnoseHost(facts, candidate).is) ||
       getHaltReason(facts, candidate) === 'pending'
-    // Managers that run a second swarm are left to site-rejoin, which first compares the content of the two swarms.
+    // Skip managers that have formed a second swarm.
+    // `runbook recover site-rejoin` handles them, and compares the contents of the two swarms first.
     const isInSecondSwarm = (manager: HostName): boolean =>
       wasGivenUp(facts, manager) && !wasGivenUp(facts, host) && diagnoseHost(facts, manager).seesLeader
     // A locked manager's state cannot be inspected, so only the operator may wipe it (RB0840).
@@ -103,7 +104,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
       ...listClusterManagers(topology).filter(manager => lostHosts.includes(manager)),
       ...succeeded.map(({ name }) => name),
     ]
-    // Only workers that know the survivor as a manager reconnect to it.
+    // After the rebuild, a worker reconnects only if the surviving manager is in its list of managers. Wait for no other worker.
     const workers = spec.workers.filter(worker => isWorkerOf(facts, worker, host))
     return chainSteps(after, [
       buildForceNewClusterStep(survivor, facts),
@@ -122,7 +123,7 @@ export function listSwarmQuorumRecoveries(
 ): readonly ProductRecovery[] {
   const recoveries = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
   const noFindings = () => []
-  // Starting a stopped engine helps only if its data folder holds a manager's state.
+  // Check whether each stopped Docker Engine has a manager's state on disk, because starting it helps only if it has that state.
   const listDataFolderQueries = (topology: Topology) =>
     getClusterSpec(withoutLostHosts(topology, lostHosts))?.managers.map(stoppedEngineQuery) ?? []
   return recoveries.map(recovery => {
@@ -188,7 +189,8 @@ export function checkNewClusterPreconditions(
   const gone = managers.members.map(({ host }) => host).filter(host => lost.includes(host))
   const findings = [
     ...checkFormerManagers(topology, context.facts),
-    // If the playbook accepts the outdated swarm state, this error must not keep the recipe from being advised.
+    // The playbook can allow a rebuild from outdated swarm state with `accept:`.
+    // The error is then downgraded, so that this recovery is still suggested.
     ...downgradeAcceptedFindings(topology, checkOnlyGivenUpManagersRun(topology, context.facts)),
   ]
   const withoutLeader = allManagers.filter(

@@ -15,16 +15,20 @@ export interface Recipe {
   readonly outline: readonly string[]
   readonly source: string
   /**
-   * True if this procedure restores a backup after a total loss. It has no steps of its own, and refers to `runbook restore`.
-   * `status` lists it only if it has diagnosed a loss of data: empty hosts alone look just like new ones that await installation.
+   * True if this procedure restores a backup after a total loss. It has no steps of its own, and points to `runbook restore`.
+   * `runbook status` suggests it only after detecting lost data, because wiped hosts look just like new hosts that await
+   * installation.
    */
   readonly restores?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
-  /** True if `converge` has all steps of this procedure, which is therefore not advised after it. */
+  /**
+   * True if the general repair (`converge`) includes all steps of this procedure.
+   * This procedure is then not suggested as a follow-up to that repair.
+   */
   readonly isPartOfConverge?: true
   /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */
   readonly applies: (context: RecoveryContext) => readonly Finding[]
-  /** Returns the product definitions for planning this recovery, whose steps replace those of a normal `apply`. */
+  /** Returns the plugins (Docker, UCP, DTR…) that plan this recovery's steps instead of the steps of `runbook apply`. */
   readonly products: (lostHosts: readonly HostName[]) => readonly Product[]
 }

@@ -78,7 +78,7 @@ export function listRecoveryRecipesForTopology(topology: Topology): readonly Rec
   return recipes.filter(recipe => !unfit.includes(recipe))
 }
 
-/** True if the recipe works through a swarm manager, and every manager of the playbook is lost. */
+/** True if the recovery procedure needs a swarm manager, but all managers in the playbook are lost. */
 export function lacksManager(recipe: Recipe, { topology, lost }: Omit<RecoveryContext, 'facts'>): boolean {
   const needsManager = ![powerCut, balancerLoss, shareLoss, serviceLoss, ...openRegistryRecipes].includes(
     recipe,
@@ -86,14 +86,17 @@ export function lacksManager(recipe: Recipe, { topology, lost }: Omit<RecoveryCo
   return needsManager && getClusterSpec(topology)?.managers.every(host => lost.includes(host)) === true
 }
 
-/** True if the recipe's own guards let it run on these hosts. */
+/** True if none of the recovery procedure's precondition checks reports an error for the current state of the hosts. */
 export function doesRecipeFit(recipe: Recipe, context: RecoveryContext): boolean {
   return (
     !lacksManager(recipe, context) && recipe.applies(context).every(({ severity }) => severity !== 'error')
   )
 }
 
-/** Returns the recipes that a diagnosis calls for and that fit. Omits one that is part of another. */
+/**
+ * Returns the recovery procedures that address the diagnosed problems and whose preconditions hold.
+ * If one procedure includes another, only the larger procedure is returned.
+ */
 export function findApplicableRecoveryRecipes(
   context: RecoveryContext,
   diagnosis: Diagnosis,
@@ -101,7 +104,8 @@ export function findApplicableRecoveryRecipes(
   const advisedCommands = listRemedies(diagnosis).map(remedy => remedy.repair?.(diagnosis))
   const recoverCommands = advisedCommands.filter(command => command?.verb === 'recover')
   const advisedRecipes = recoverCommands.flatMap(command => findRecipeByName(command.recipe) ?? [])
-  // `repair` recovers a site's managers and replicas in separate stages, so no remedy names the recipe that does both at once.
+  // The diagnosis never suggests `dc-loss`, which recovers a lost site's managers and replicas together, because `runbook repair`
+  // handles the two separately. So add `dc-loss` as a candidate whenever one of its parts is suggested.
   const mayBeSiteLoss = advisedRecipes.some(({ name }) => siteLoss.includes?.includes(name))
   const candidates = mayBeSiteLoss ? [siteLoss, ...advisedRecipes] : advisedRecipes
   const fitting = [...new Set(candidates)].filter(recipe => doesRecipeFit(recipe, context))

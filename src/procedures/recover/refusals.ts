@@ -27,7 +27,8 @@ export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): 
 }
 
 /**
- * Adds a warning to a recipe while a host still cannot access the storage. `status` and `repair` do not choose the recipe then.
+ * Adds a warning to a recovery procedure if a host still cannot access the storage.
+ * Because of that warning, `runbook status` and `runbook repair` do not choose the procedure.
  */
 export function withWarningWhileStorageIsAway(
   recoveries: readonly ProductRecovery[],

@@ -42,7 +42,10 @@ function markFailedReplicasForRemoval(topology: Topology, facts: Facts): Topolog
   }
 }
 
-/** A replica that has never joined is left to `apply`. */
+/**
+ * Returns a copy of the playbook without the replicas that have never joined DTR.
+ * Adding them is a job for `runbook apply`, not for a recovery.
+ */
 function withoutNewReplicas(topology: Topology, facts: Facts): Topology {
   const { dtr } = topology
   const context = { topology, facts, lost: [] }
@@ -54,11 +57,14 @@ function withoutNewReplicas(topology: Topology, facts: Facts): Topology {
   }
 }
 
-/** DTR removes a lost replica only if all others are healthy, so the failed ones leave in the same call. */
+/**
+ * DTR can remove a lost replica only if all remaining replicas are healthy.
+ * So whenever a replica is removed, all failed replicas are removed in the same command.
+ */
 function markFailedReplicasIfOthersAreRemoved(topology: Topology, facts: Facts): Topology {
   const dtrTopology = asDtrTopology(topology)
   const removesReplicas = dtrTopology && computeDtrChanges(dtrTopology, facts).unhealthyToRemove.length > 0
-  // A replica without its storage could not join again. `storage-loss` makes it healthy.
+  // While the storage is failing, a removed replica could not rejoin. Keep it, and let the `storage-loss` recovery heal it.
   const isStorageFailing = findReplicasWithStorageErrors(topology, facts).length > 0
   return removesReplicas && !isStorageFailing ? markFailedReplicasForRemoval(topology, facts) : topology
 }
@@ -112,7 +118,8 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
       ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
     ]
   },
-  // `converge` only waits for a replica that runs and is unhealthy.
+  // A normal repair would just wait for a running but unhealthy replica to become healthy.
+  // This recovery removes the replica and joins it again instead.
   recoveryPerProduct: lostHosts =>
     reuseConvergeSteps(
       { docker: ['docker.start'], dtr: replicaJoinAndRemovalKinds },

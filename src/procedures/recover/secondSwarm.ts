@@ -20,7 +20,10 @@ export function listManagersOfOwnSwarm(
   return listKnownManagers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
 }
 
-/** Reports what would be lost by clearing managers that the swarm of `primary` has given up. */
+/**
+ * Reports the data that would be lost by wiping the swarm state of managers that were declared lost.
+ * These managers may still run a second swarm, whose contents are compared with the swarm on `primary`.
+ */
 export function checkStateOfGivenUpManagers(
   topology: Topology,
   facts: Facts,
@@ -68,8 +71,9 @@ const OWN_RECORD_OR_HELPER = /^(config runbook_volume_\d+|\w+ runbook-loader-\d+
 const RELEASE_RECORD = /^config (.+)_release_(\d+)(?:_done|_failed|_undone)?$/
 
 /**
- * True for runbook's own records and helpers.
- * False for the record of a newer release, which shows a deployment to the second swarm.
+ * True if a swarm object is runbook's own bookkeeping or a temporary helper, and so can be discarded with the second swarm. False
+ * for a config that describes a release which is newer than any in the primary swarm, because it shows that somebody has deployed
+ * to the second swarm.
  */
 function isOwnLeftover(object: string, primaryObjects: readonly string[]): boolean {
   const [, stack, release] = RELEASE_RECORD.exec(object) ?? []

@@ -41,7 +41,7 @@ const shareStep = {
   takes: { p50Seconds: 5, p90Seconds: 60 },
 } as const
 
-/** How a replica of DTR, or a member of the open-source registry, stops and starts serving. */
+/** The commands and checks for stopping and starting one DTR replica or one host of the open-source registry. */
 interface MemberControl {
   readonly pools: readonly ('dtr' | 'registry')[]
   readonly stop: Op
@@ -50,7 +50,10 @@ interface MemberControl {
   readonly serves: Check
 }
 
-/** Returns undefined for a replica whose engine does not answer. It serves no clients, and a later stage starts that engine. */
+/**
+ * Returns how to stop and start the registry on a host. Returns undefined for a DTR replica whose Docker Engine does not answer:
+ * that replica serves no clients anyway, and a later plan of the repair starts its engine.
+ */
 function findMemberControl({ topology, facts }: Context, host: HostName): MemberControl | undefined {
   const replica = topology.dtr?.replicas.find(one => one.host === host)
   if (replica) {
@@ -130,14 +133,15 @@ function buildRescueStep(topology: Topology, fault: ShareFault): Step {
     requires: [buildHasShareCheck(topology, fault)],
     run: [scriptOp(rescueScript, 'runbook-share-rescue', [folder, topology.name, host], COPY_SECONDS)],
     goal,
-    // Whether there is anything to copy is known only once the share is mounted.
+    // The plan shows this step as conditional, because runbook can tell only after mounting the share whether there are files to
+    // copy.
     mayFollow: { checks: goal, hosts: [host], atOnce: true },
   }
 }
 
 function buildReturnStep({ topology, facts }: Context, fault: ShareFault, member: MemberControl): Step {
   const { host } = fault
-  // An external balancer no longer lists a member that an earlier run has taken out.
+  // If an earlier run took this host out of an external load balancer, the load balancer no longer lists it. So always enable it.
   const putBack =
     topology.loadBalancer?.kind === 'external'
       ? enableHostOps(topology, host)

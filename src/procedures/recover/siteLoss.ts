@@ -31,7 +31,10 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
-/** Plans as `ucp-quorum-loss` does, or else removes the lost nodes as `ucp-manager-loss` does. */
+/**
+ * Rebuilds the swarm from one manager if the quorum is lost (like `ucp-quorum-loss`).
+ * Otherwise it just removes the lost nodes (like `ucp-manager-loss`).
+ */
 function planManagers(lost: readonly HostName[]): StepPlanner {
   return context => {
     if (isBeforeFirstQuery(context.facts) || needsNewManagerCluster({ ...context, lost }))
@@ -42,7 +45,10 @@ function planManagers(lost: readonly HostName[]): StepPlanner {
   }
 }
 
-/** Plans as `dtr-majority-loss` does, or else removes the lost replicas as `dtr-node-loss` does. */
+/**
+ * Runs DTR's emergency repair if the quorum may be lost (like `dtr-majority-loss`).
+ * Otherwise it just removes the lost replicas (like `dtr-node-loss`).
+ */
 function planReplicas(lost: readonly HostName[]): StepPlanner {
   return context => {
     const { topology, facts } = context
@@ -62,7 +68,10 @@ function planReplicas(lost: readonly HostName[]): StepPlanner {
   }
 }
 
-/** After a quorum recovery, the nodes of the lost replicas are removed last, when the new swarm has seen that they are down. */
+/**
+ * Recovers DTR. If the swarm had to be rebuilt, the swarm nodes of the lost replicas are removed afterwards, because by then the
+ * new swarm has noticed that they are down.
+ */
 function planReplicasThenTheirNodes(lost: readonly HostName[]): StepPlanner {
   return context => {
     const steps = planReplicas(lost)(context)

@@ -46,7 +46,10 @@ import { withServicesLedToMovedVolumes } from './movedVolumes.ts'
 import { listRecordQueries } from '../../diagnosis/record.ts'
 import { readReplicas } from '../../diagnosis/replicaGroup.ts'
 
-/** Starts all engines but those of removed managers, which start when they rejoin. */
+/**
+ * Starts the stopped Docker Engines, except on managers that were removed from the swarm.
+ * Such a manager could revive the old swarm, so it is started only by the step that rejoins it.
+ */
 function planEngineStartsOfReturningHosts(lost: readonly HostName[]): StepPlanner {
   return context => {
     const { facts } = context
@@ -60,13 +63,19 @@ function planEngineStartsOfReturningHosts(lost: readonly HostName[]): StepPlanne
   }
 }
 
-/** Returns the hosts whose replicas seem to be dropped. They are deleted only once DTR's list of members confirms that. */
+/**
+ * Lists the hosts whose replicas DTR seems to have removed, as long as DTR's member list cannot be read.
+ * Such a replica is not deleted until the member list confirms the removal.
+ */
 function listHostsOfPossiblyDroppedReplicas(topology: Topology, facts: Facts): readonly HostName[] {
   const isListed = assessDtr({ topology, facts, lost: [] })?.membership.database === 'listed'
   return isListed ? [] : listStoppedReplicasDroppedByDtr(topology, facts).map(({ host }) => host)
 }
 
-/** Lists the plain workers that only `restore` may let join, since a service would start there with an empty volume. */
+/**
+ * Lists the workers (without a DTR replica) that have lost a backed-up volume.
+ * They must not rejoin before `runbook restore` has run, because a service would start there with an empty volume.
+ */
 function listWorkersWithLostVolume(topology: Topology, facts: Facts): readonly HostName[] {
   const managers = getClusterSpec(topology)?.managers ?? []
   const replicaHosts = topology.dtr?.replicas.map(({ host }) => host) ?? []
@@ -88,7 +97,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
     const primary = { topology, host: pickPrimaryManager(spec, facts) }
     const secondSwarm = removed.flatMap(host => listManagersOfOwnSwarm(topology, facts, host))
     const othersToStop = [...new Set([...removed, ...secondSwarm])].slice(1)
-    // The old nodes of rebuilt hosts go first, because dead managers count towards the quorum.
+    // First remove the dead swarm nodes of reinstalled hosts, because a dead manager still counts towards the size of the quorum.
     const { absent: _, ...withoutRemovals } = topology
     const removalSteps = buildRemoveDeadNodeSteps({ topology: withoutRemovals, facts }, [])
     const rejoinSteps = removed.map((host, i) => {
@@ -148,7 +157,7 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
     title: `Remove the old swarm from ${joinStep.host}, and join it again`,
     requires: wasInThisSwarm ? otherChecks : [...otherChecks, notInForeignSwarmCheck],
     run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
-    // Leaving stops the containers of the old swarm, which may still serve clients.
+    // Leaving the old swarm stops its containers on this host, and they may still be serving clients.
     risk: 'interrupts',
   }
 }
@@ -163,7 +172,10 @@ function canDtrAcceptNewReplicas(topology: Topology, facts: Facts): boolean {
   return replicasThatBlockJoins.length === 0
 }
 
-/** Wipes and joins the replicas that DTR no longer lists. If DTR cannot accept joins, its own recipes must run first. */
+/**
+ * Wipes and rejoins the replicas that DTR no longer lists.
+ * Plans nothing if DTR cannot accept new replicas, because another recovery has to repair DTR first.
+ */
 function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const topology = withoutLostHosts(context.topology, lostHosts)
@@ -191,13 +203,14 @@ function adaptRecoveryToSiteRejoin(recovery: ProductRecovery, lost: readonly Hos
       ...(recovery.listQueries?.(topology) ?? []),
       ...(getClusterSection(topology) ? listVolumeQueries(withoutLostHosts(topology, lost), facts) : []),
       ...(getClusterSection(topology)?.managers.map(swarmObjectsQuery) ?? []),
-      // The record has the addresses of lost managers, which a worker may still list as its managers.
+      // A worker may still list the IP addresses of lost managers.
+      // To map those addresses to hosts, read the cluster description that runbook has stored on the managers.
       ...listRecordQueries(topology.name, getClusterSection(topology)?.managers ?? []),
     ],
     findings(topology, facts) {
       const spec = getClusterSection(topology)
       const context = { topology, facts, lost }
-      // A manager that was given up may be a worker in the playbook by now.
+      // Include removed workers, because the playbook may by now list a lost manager as a worker.
       const removed = [...listRemovedManagers(context), ...listRemovedWorkersStillConnected(context)]
       return spec
         ? checkStateOfGivenUpManagers(topology, facts, pickPrimaryManager(spec, facts), removed)

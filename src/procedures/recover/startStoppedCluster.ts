@@ -12,8 +12,8 @@ import { powerCut as startEnginesRecipe } from './powerCut.ts'
 import type { Recipe } from './recipe.ts'
 
 /**
- * Adds the custom steps that precede the start of Docker on their host, since Docker may not start without them.
- * All other custom steps and their findings wait for the second plan, since only a running cluster shows what they interrupt.
+ * Adds the user-defined steps that come before the start of Docker on the same host, since Docker may not start without them. The
+ * other user-defined steps are planned and checked once the cluster runs, because only then can runbook see what they interrupt.
  */
 function withCustomStepsBeforeEngineStart(product: Product): Product {
   const applyProduct = products.find(other => other.name === product.name) ?? product
@@ -39,15 +39,18 @@ function withCustomStepsBeforeEngineStart(product: Product): Product {
   }
 }
 
-/** Returns the recipe that must start the cluster before the plan of `apply` can be trusted, if any. */
+/**
+ * `runbook apply` cannot plan reliably while the cluster is stopped.
+ * Returns the recovery procedure that starts the cluster first, or undefined if none is needed.
+ */
 export function chooseRecipeToStartStoppedCluster(context: RecoveryContext): Recipe | undefined {
   const { topology, facts } = context
-  // DTR lists its replicas only after a login, which needs the balancer.
+  // A stopped load balancer must be started too, because listing DTR's replicas needs a login, and logins go through it.
   const isBalancerStopped = findBalancersToStart(topology, facts).length > 0
   const candidates = isBalancerStopped ? [startEnginesRecipe, startBalancersRecipe] : [startEnginesRecipe]
   const recipe = candidates.find(candidate => candidate.applies(context).length === 0)
   if (!recipe) return undefined
-  // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
+  // Do not start the hosts of outdated DTR replicas yet. The next plan starts them, unless DTR has removed their replicas.
   const hostsToStartLater = listLaggingDtrWorkersToStartLast(topology, facts)
   return {
     ...recipe,

@@ -32,7 +32,7 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
       .map(replica => withCurrentPort(context, replica))
       .filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200)
       .map(replica => buildRestartReplicaStep(replica))
-    // DTR as a whole cannot be healthy while it lists a replica that is lost or has yet to join.
+    // Skip the final health check if a replica is lost or has yet to join, because DTR as a whole cannot be healthy then.
     const { members } = context.changes.membership
     const isComplete =
       members.length === dtrTopology.dtr.replicas.length && restartable.length === members.length
@@ -79,8 +79,8 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
       ),
       lostHosts,
     ),
-    // 'repairStorage' refuses the recipe if DTR uses a different storage than the playbook's,
-    // which is the one that the steps test.
+    // The steps test the storage that the playbook names.
+    // Passing 'repairStorage' adds the check that refuses this recovery if DTR actually uses a different storage.
     {
       ...buildDtrRecovery(lostHosts, ['repairStorage']),
       planner: planRestartsOfUnhealthyReplicas(lostHosts),

@@ -29,7 +29,10 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
   return survivors.sort((a, b) => getTime(b) - getTime(a) || Number(b.running) - Number(a.running))
 }
 
-/** Lists the hosts that may have the newest data. If there are several, a wrong choice may lose writes. */
+/**
+ * Lists the hosts whose DTR replica may have the newest data.
+ * If several are listed, repairing from the wrong host may lose writes.
+ */
 export function listPossiblyNewest(
   newestFirst: readonly Survivor[],
   { members }: Pick<Group, 'members'>,
@@ -42,14 +45,17 @@ export function listPossiblyNewest(
     (wasDropped(other) && !wasDropped(first)) ||
     (other.writtenSeconds ?? Infinity) < (first.writtenSeconds ?? 0)
   const rivals = others.filter(other => !isOlder(other))
-  // A write is confirmed once a majority has it.
-  // So if at most a majority can have taken part in the last writes, each of those replicas has all confirmed writes.
+  // DTR confirms a write once a majority of the replicas has it. Suppose that at most a bare majority (such as 2 of 3) can have
+  // the latest writes. Then each of those replicas has every confirmed write, and it does not matter which of them is chosen.
   const olderCount = others.length - rivals.length
   const haveAllWrites = members.length - olderCount <= countNeededMembers({}, members.length)
   return [first, ...(haveAllWrites && !wasDropped(first) ? [] : rivals)].map(({ replica }) => replica.host)
 }
 
-/** Passes `--survivor` to a recipe's products. A repair plans from the last applied playbook, which has no command-line flags. */
+/**
+ * Passes the value of `--survivor` to the plugins of a recovery.
+ * `runbook repair` needs this because it plans from the last applied playbook, which does not carry command-line flags.
+ */
 export function withNamedSurvivor(
   products: readonly Product[],
   survivor: HostName | undefined,

@@ -21,8 +21,8 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
   applies: context => {
     const { topology, facts } = context
     const refuse = (reason: string) => refuseRecovery('worker-loss', reason)
-    // Only workers that the swarm still lists count. A removed one may still follow dropped managers, so `site-rejoin` starts it.
-    // A replica's host has its own recipe.
+    // Consider only the workers that the swarm still lists. A removed worker may still be connected to removed managers, so the
+    // `site-rejoin` recovery starts it. A worker with a DTR replica has a separate recovery procedure too.
     const down = listWanted({ members: listListed(readWorkers(context)) }, 'stopped', 'empty')
     const managers = readManagers(context)
     if (
@@ -36,7 +36,8 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
     const lost = locateVolumes(topology, facts).find(({ is }) => is === 'lost')
     return lost ? refuse(`volume ${lost.volume.name} is lost, and its service would start empty`) : []
   },
-  // Excluded hosts are not declared lost here, and a node is removed from the swarm only if its host was reinstalled.
+  // This recovery treats no host as lost, and ignores the playbook's `absent:` list.
+  // So it removes a node from the swarm only if the node's host was reinstalled.
   recoveryPerProduct: () =>
     reuseConvergeSteps(
       {
