@@ -1,4 +1,5 @@
-// Restores the data of custom services. An installed service gets its data before the custom steps can start it empty.
+// Restores the data of the services under `services:`. If a service is already installed, its data is restored before the user's
+// own steps run, because those steps could start the service with no data.
 import { isAccepted } from '../../compile/accept.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
@@ -39,7 +40,10 @@ import { comesFromPlaybook } from '../../plan/only.ts'
 import { findReachable, idsOf } from '../customSteps/place.ts'
 import { mayRestore } from '../../diagnosis/backupOwner.ts'
 
-/** Inserts two products before the services' product: one runs before the playbook's custom steps, and one after them. */
+/**
+ * Adds two plugins that restore the data of the services under `services:`.
+ * The 'early' plugin runs before the user's own steps, which install the services, and the 'late' plugin runs after them.
+ */
 export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
   const buildProduct = (when: 'early' | 'late'): Product => ({
     ...emptyProduct,
@@ -82,8 +86,9 @@ export function withServiceRestore(products: readonly Product[], source: Restore
 }
 
 /**
- * Postpones the trailing custom steps on hosts without data or a vote until the data is restored.
- * They may set up a load balancer or an application, whose writes to the empty service would be lost.
+ * Delays the user's final steps on client hosts (hosts that neither store a service's data nor take part in its quorum) until the
+ * data has been restored. Those steps may set up a load balancer or an application, whose writes to the still empty service would
+ * be lost.
  */
 function withClientsAfterData(product: Product): Product {
   const { place } = product
@@ -124,7 +129,9 @@ function withClientsAfterData(product: Product): Product {
 const isInstalled = (service: CustomService, facts: Facts): boolean =>
   service.members.every(member => lookUpAnswer(healthQuery(service, member), facts) !== null)
 
-/** Chooses the service that `--service` names, or else those that lack their data. */
+/**
+ * Chooses the services to restore: the service named by `--service`, or without that flag, every service whose data is missing.
+ */
 function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data = [], only }: RestoreSource) {
   const targets: { readonly service: CustomService; readonly part: StoredDataPart }[] = []
   const findings: Finding[] = []
@@ -170,8 +177,8 @@ function buildStartOps(service: CustomService): readonly Op[] {
 }
 
 /**
- * Starts the service empty, with `leader` first.
- * Clears the data folders again, since custom steps or an earlier attempt may have filled them.
+ * Starts a service with empty data on all members, beginning with `leader`.
+ * The data folders are emptied again first, because the user's own steps or an earlier attempt may have filled them.
  */
 function buildFreshStartOps(service: CustomService, leader: ServiceMember): readonly Op[] {
   const buildOp = createOpBuilder(service)
@@ -190,8 +197,8 @@ const isLoadedWhileRunning = ({ data, members }: CustomService): boolean =>
   data?.live === true || members.every(member => getDataFolder(member) === undefined)
 
 /**
- * Closes the service's ports to all but the members, on any of their addresses.
- * Only in 'strict' mode does an op fail if it cannot keep clients out.
+ * Builds the commands that block a service's ports for everybody except its members, which may connect from any of their
+ * addresses. In 'strict' mode, a command fails if it cannot block the ports. Otherwise it carries on.
  */
 function buildClosePortsOps(service: CustomService, facts: Facts, mode: 'strict' | ''): readonly Op[] {
   const addresses = service.members.flatMap(({ host, address }) => [
@@ -202,13 +209,14 @@ function buildClosePortsOps(service: CustomService, facts: Facts, mode: 'strict'
 }
 
 /**
- * Returns the id of a restore. If an interrupted restore has already loaded the same backup with the same command, its id is
- * reused, so that only the last step runs: clients may have written since. With `--service`, it is always a new restore.
+ * Returns the id under which the members track this restore's progress. If an interrupted restore has already loaded the same
+ * backup with the same command, its id is reused. Only the last step then runs, so that whatever clients have written since is
+ * kept. With `--service`, the restore always starts from the beginning.
  */
 function identifyRestore(service: CustomService, facts: Facts, { set, only }: RestoreSource) {
   const readProgress = (member: ServiceMember) =>
     lookUpAnswer(serviceDataQuery(service, member), facts)?.restore
-  // A member whose disk was replaced meanwhile gets the data from the others.
+  // Ignore a member whose disk was replaced since the earlier restore, because it will replicate the data from the other members.
   const earlier = service.members
     .filter(member => readProgress(member) ?? lookUpAnswer(healthQuery(service, member), facts) !== null)
     .map(readProgress)
@@ -225,7 +233,7 @@ function identifyRestore(service: CustomService, facts: Facts, { set, only }: Re
     ids.every(id => id === first && id.startsWith(ofLoad)) &&
     earlier.some(restore => !restore?.done) &&
     loads >= (isLoadedWhileRunning(service) ? 1 : ids.length)
-  // The same backup may be restored twice, so a new id also depends on the ids of the previous restore.
+  // Derive a new id from the previous restore's ids too, so that restoring the same backup a second time gets a different id.
   return { id: isLoaded ? first : ofLoad + digest(ids).slice(0, 6), isLoaded }
 }
 
@@ -278,7 +286,7 @@ function buildSteps(
         ? `Stop ${name} on ${host}, and empty ${folder}`
         : `Note on ${host} that ${name} is being restored`,
       ...(isReplacing && { notes: [`what ${host} has now ${SET_ASIDE} ${folder}.before-TIME`] }),
-      // Close the ports before the stop, since they can be detected only while the member runs.
+      // Block the service's ports before stopping it, because runbook can find out which ports it uses only while it runs.
       run: [...(isLive ? closePorts('').slice(i, i + 1) : []), run('clear', member, id)],
       goal: [reaches('cleared', member)],
       afterwards: [{ ...serviceDataQuery(service, member), is: { restore: { loaded: false, done: false } } }],
@@ -326,7 +334,8 @@ function buildSteps(
     goal: members.map(member => reaches('done', member)),
   })
   if (isLoaded) return { early: [], late: [start] }
-  // With `--service`, download first to shorten the downtime. Without it, the service has lost its data, and must stop at once.
+  // With `--service`, the service may still be working, so download the backup before stopping it, to shorten the downtime.
+  // Without that flag, the service has lost its data and must be stopped at once.
   if (isStopped && source.only) {
     const restores = load.map(step => splitOffDownload(step, part.name))
     const downloads = restores.flatMap(({ download }) => download ?? [])
@@ -338,8 +347,8 @@ function buildSteps(
 }
 
 /**
- * True if no host has an address from the backup any more.
- * The other hosts then need their custom steps too, to learn the new addresses.
+ * True if none of the playbook's hosts has an address that is listed in the backup, so the services have moved to new machines.
+ * The user's own steps must then run on the healthy hosts too, to give them the new addresses.
  */
 export function haveServicesMoved({ hosts }: Topology, { set: { addresses } }: RestoreSource): boolean {
   return addresses !== undefined && !Object.values(hosts).some(({ address }) => addresses.includes(address))

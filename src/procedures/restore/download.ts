@@ -13,7 +13,10 @@ export function buildFetchDataOp(source: RestoreSource, part: StoredDataPart, to
   return { fetch, to, mode: '0600', sha256, store: source.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 }
 
-/** Like `buildFetchDataOp`. restic puts a copied volume, or only its `path`, straight into the new volume, and leaves an empty archive. */
+/**
+ * Builds the download of a volume's backup. If the backup is a restic snapshot of the volume's files, restic writes the files (or
+ * just `path`) straight into the new volume, and the archive file is left empty.
+ */
 export function buildFetchVolumeOp(
   source: RestoreSource,
   part: StoredDataPart,
@@ -28,7 +31,8 @@ export function buildFetchVolumeOp(
 }
 
 /**
- * Builds the ops that download the images as images.tar. restic puts the blobs straight into the storage, and that archive has only their links.
+ * Builds the commands that download the backed-up images as images.tar. With restic, the layers may instead be written straight
+ * into the registry's storage, and images.tar then contains only the links to them.
  * @param storageArgs the arguments of fetchBlobs.sh
  */
 export function buildFetchImagesOps(
@@ -49,17 +53,17 @@ export function buildFetchImagesOps(
 }
 
 /**
- * Builds the op that checks the layers before images are unpacked.
- * It is needed only with restic, which may have left half-written ones.
+ * Builds the command that sets aside half-written image layers before the images are unpacked.
+ * Only an earlier, failed restore with restic can have left such layers, so without restic there is no command.
  */
 export function buildCheckBlobsOps({ restic }: RestoreSource, storageArgs: readonly string[]): readonly Op[] {
   return restic ? [scriptOp(CHECK_BLOBS, 'runbook-check-blobs', storageArgs, ARCHIVE_TIMEOUT_SECONDS)] : []
 }
 
 /**
- * Moves the download of a step into a step of its own, which can run while the services still serve. The given step keeps its
- * `fetch`, which downloads again only if the file is no longer on the host.
- * @param prepare the ops that make room for the file
+ * Splits a restore step in two, so that the download can run before the services are stopped.
+ * The remaining step still has its download command, but skips it if the file is already on the host.
+ * @param prepare the commands that make room for the file
  */
 export function splitOffDownload(
   step: Step,

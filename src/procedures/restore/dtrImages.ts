@@ -20,7 +20,10 @@ import { nameStorage } from '../../products/backupSets/backupSet.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { MOUNT_SCRIPT } from '../../steps/kinds/mount.ts'
 
-/** Builds the step that restores DTR's images. Unless they are kept in a path of the host, the replica must run by then. */
+/**
+ * Builds the step that restores DTR's images.
+ * The DTR replica must already be running, unless the storage is a folder on the host.
+ */
 export function buildRestoreImageSteps(
   { topology, facts }: Context,
   source: RestoreSource,
@@ -39,7 +42,8 @@ export function buildRestoreImageSteps(
   }
   if (images?.kind !== 'copy') return []
   const storageArgs = [id, topology.storage.kind === 'path' ? topology.storage.path : '']
-  // If images were lost since an earlier restore, that restore's marker must not make this step skip.
+  // An earlier restore leaves a marker file that normally makes this step count as done.
+  // Ignore the marker if images were lost since.
   const isDamaged =
     listBrokenTags({ tags: findImageSample(topology, facts)?.tags ?? [] }).length > 0 ||
     findRecordedImageLoss(topology, facts) !== undefined
@@ -69,7 +73,7 @@ function buildUnpackOps(source: RestoreSource, storageArgs: readonly string[]): 
 
 const TEMPORARY_MOUNT = '/run/runbook-new-storage'
 
-/** Builds the step that adds the images to a folder or export which DTR does not use yet. */
+/** Builds the step that restores the images into a new folder or NFS export, before DTR is switched to that storage. */
 export function buildFillNewStorageStep(
   { storage }: Topology,
   source: RestoreSource,

@@ -3,12 +3,12 @@ import { listSwarmManagersNotInPlaybook } from '../../diagnosis/nodesToRemove.ts
 import { factKey } from '../../plan/fact.ts'
 import type { Check, Step } from '../../plan/step.ts'
 
-/** Ignores the host, since the step and the quorum may ask different managers about the node. */
+/** True if two checks run the same query, even if on different hosts. Any manager can be asked about a swarm node. */
 const isSameQueryOnAnyHost = (a: Check, b: Check): boolean => factKey({ ...a, host: b.host }) === factKey(b)
 
 /**
- * A restore demotes a lost manager through the restored one.
- * Tells the forecast that the node loses its vote, whichever manager the quorum asks.
+ * Adds to a step that demotes a lost manager the prediction that the node is no longer a manager. Without that prediction, the
+ * plan's quorum calculation could miss the demotion, because it may ask a different manager about the node than the step does.
  */
 export function forecastVoteLossOfDemotedManager({ topology, facts }: Context, step: Step): Step {
   if (step.kind !== 'ucp.demote' && step.kind !== 'swarm.demote') return step

@@ -49,7 +49,8 @@ const NO_COUNT_COMMAND = ''
 function findCommandsThatMadeDump({ decision: backupSettings }: Volume, { database }: StoredDataPart) {
   const areSettingsAsAtBackup = database === backupSettings?.database
   if (areSettingsAsAtBackup) return findDumpCommands(backupSettings)
-  // The settings have changed since the backup. The current load command could put this dump into the wrong place.
+  // The volume's backup settings have changed since this dump was made, and the current load command could put the dump in the
+  // wrong place. So use the built-in commands for the dump's database type, if there are any.
   const hasBuiltInCommands = database !== undefined
   return hasBuiltInCommands ? findDumpCommands({ database }) : undefined
 }
@@ -88,7 +89,8 @@ export function listDiskSpaceArgs({ volume, part, staging, archive }: VolumeRest
   const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : unknownSize)
   const streamsStraightIntoVolume = part.snapshot?.kind === 'folder'
   const spaceForDownload = [archive, streamsStraightIntoVolume ? 0 : archiveMegabytes]
-  // The size is only an estimate for a dump or an SQLite snapshot, which omits the volume's logs and unused space.
+  // '~' marks the size as an estimate.
+  // A dump or an SQLite snapshot omits logs and unused space, so the real volume's size differs.
   const estimateMark = part.unit === 'files' ? '' : '~'
   const spaceForData = [volume.name, `${estimateMark}${dataMegabytes}`]
   return [staging, ...spaceForDownload, ...spaceForData].map(String)
@@ -102,8 +104,9 @@ const RESTORE_SCRIPTS = {
 }
 
 /**
- * Returns the service's user, such as '1000:1000', if the new volume must be chowned to it. The volume would otherwise belong to
- * the image's user, and only root can change that. With custom commands, a named volume is skipped: it may need the image's files.
+ * Returns the user that the service runs as, such as '1000:1000', if the new volume must be chowned to that user. The volume
+ * would otherwise belong to the image's default user, and only root can change the owner. Returns undefined for a named volume
+ * with user-supplied load commands, because such a volume may need the files that come with the image.
  */
 function findUserToChownVolumeTo({ spec }: VolumeUser, { volume, part }: VolumeRestore): string | undefined {
   const { User: user = '' } = spec.TaskTemplate.ContainerSpec
@@ -144,7 +147,10 @@ function buildStartLoaderOp(
   })
 }
 
-/** Some loads take effect only after a restart. With custom commands, a real restore leaves that restart to the service itself. */
+/**
+ * Decides whether to restart the database after loading a dump, since some loads take effect only after a restart. With
+ * user-supplied load commands, a real restore skips the restart, because the real service starts on the data afterwards anyway.
+ */
 function chooseRestartAfterLoad({ part, isTrial }: VolumeRestore): 'restart' | 'ifUnhealthy' | '' {
   if (isTrial) return 'restart'
   if (part.database === undefined) return ''

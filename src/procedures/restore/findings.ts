@@ -47,7 +47,10 @@ export function checkSwarmRestore(
       ]
 }
 
-/** Refuses the restore while a former manager is unreachable. If it is still under `hosts`, it has not been declared lost. */
+/**
+ * Refuses the restore while a former manager is unreachable, because it may have newer swarm state than the backup.
+ * A host that the playbook still lists under `hosts` has not been declared lost.
+ */
 function checkSilentFormerManagers(
   topology: Topology,
   backupSet: BackupSet,
@@ -112,8 +115,8 @@ export function checkPlaybookFitsBackup(
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
   if (restoresCluster) findings.push(...checkRaftLogIsNotPassedOver(topology, facts, backupSet))
-  // If the backup has no images, they exist only in the local volume named after the backed-up replica's id,
-  // so that id must be kept.
+  // If the backup contains no images and the storage is local, the images exist only in a Docker volume that is named after the
+  // backed-up replica's id. So the playbook must keep that replica id.
   const needsOwnVolume = storage.kind === 'local' && backupSet.images?.kind !== 'copy' && !topology.original
   if (
     needsOwnVolume &&
@@ -135,7 +138,10 @@ export function checkPlaybookFitsBackup(
   return [...findings, ...(restoresRaftLog ? checkEngineVersion(topology, backupSet, facts) : [])]
 }
 
-/** Compares the backup's Docker Engine with the one that the restored manager will have: its own, or else the playbook's. */
+/**
+ * Reports a mismatch between the Docker Engine version of the backup and the version on the manager to be restored.
+ * That is the installed version if it is kept, and otherwise the version in the playbook.
+ */
 function checkEngineVersion(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   const { host, clusterId } = backupSet.swarm
   if (backupSet.versions.engine === '' || getSwarmField(facts, host, 'clusterId') === clusterId) return []

@@ -25,8 +25,8 @@ export function isWorkerOfBackedUpManager(
 }
 
 /**
- * Like `isWorkerOfBackedUpManager`, but also true for a node that waits for its managers,
- * as when its engine started after their loss.
+ * Like `isWorkerOfBackedUpManager`, but also true for a node that is still trying to reach its managers, for example because its
+ * Docker Engine was restarted after the managers were lost.
  */
 export function followsBackedUpManager(
   topology: Topology,
@@ -41,7 +41,7 @@ export function followsBackedUpManager(
   return (is === 'worker' || is === 'waiting') && peers.some(isBackedUpManager)
 }
 
-/** Returns the nodes of the lost swarm that cannot take their place in the restored one, and so must leave and join again. */
+/** Lists the surviving nodes of a lost swarm that cannot simply reconnect to the restored swarm, and so must leave and rejoin. */
 export function listNodesThatMustLeaveLostSwarm(
   topology: Topology,
   backupSet: BackupSet,
@@ -51,7 +51,8 @@ export function listNodesThatMustLeaveLostSwarm(
   if (!isOfSwarm(backupSet)) return []
   const isSwarmLost = managers.every(host => lacksManagerState(topology, facts, host))
   if (!isSwarmLost) return []
-  // A node whose managers are all unknown here belongs to another swarm, even if those managers are unreachable.
+  // Count a node as part of the lost swarm only if the backup or the playbook knows one of its managers.
+  // Otherwise it belongs to another swarm, even if that swarm's managers are unreachable.
   const isOwnManager = (peer: string): boolean =>
     listManagersOfBackup(backupSet).some(manager => isPeerAt(manager, peer)) ||
     Object.hasOwn(topology.hosts, namePeer(topology, facts, peer))
@@ -64,8 +65,8 @@ export function listNodesThatMustLeaveLostSwarm(
   const mustLeave = (host: HostName) => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)
   if (needsNewSwarm(topology, facts, backupSet)) return [...managers, ...workers].filter(mustLeave)
   const reconnectsByItself = (host: HostName) => isWorkerOfBackedUpManager(topology, host, backupSet, facts)
-  // Nodes know their managers by advertised IP address. If the backup lacks those addresses, every stopped node that the playbook
-  // lists as a manager is assumed to be of the lost swarm.
+  // A node knows its managers only by their advertised IP addresses, and the backup may not contain those addresses.
+  // In that case, assume that each of the playbook's managers with a stopped Docker Engine belongs to the lost swarm.
   const areAddressesKnown =
     backupSet.machines?.some(({ addresses }) => addresses !== undefined) === true ||
     (topology.swarm?.advertiseAddr === undefined &&
@@ -87,7 +88,7 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
     host,
     needs,
     requires: [{ ...swarmQuery(host), is: { manager: false } }],
-    // Without --force, Docker refuses if the host is a manager after all.
+    // Leave the swarm without --force, so that Docker refuses if the host turns out to be a manager.
     run: [buildLeaveLostSwarmOp(), ...(ucp ? [sweepUcpOp] : [])],
     goal: [{ ...swarmQuery(host), is: { state: 'inactive' } }],
     withinSeconds: 60,
@@ -97,8 +98,9 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
 }
 
 /**
- * A surviving worker reconnects by itself.
- * It needs a join only if it joined after the backup, and must then leave its swarm first.
+ * Adapts a join step for a worker that has survived the loss of its swarm.
+ * Such a worker normally reconnects to the restored swarm by itself.
+ * But if it joined after the backup was made, the restored swarm does not know it, so it must leave and join again.
  */
 export function rejoinIfUnknownToBackup(topology: Topology, join: Step): Step {
   const { undo: _, ...irreversibleJoin } = join

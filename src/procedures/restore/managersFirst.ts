@@ -5,7 +5,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
-/** Returns the playbook's workers whose engines are off, and whose disks have them as workers of a swarm. */
+/** Lists the playbook's workers whose Docker Engine is stopped, and whose swarm state on disk confirms that they are workers. */
 export function findStoppedWorkers(topology: Topology, facts: Facts): readonly HostName[] {
   const { asleep: stoppedNodes } = diagnoseSwarm(topology, facts)
   const workersByDiskState = stoppedNodes.filter(({ readable, manager }) => readable && !manager)
@@ -15,8 +15,8 @@ export function findStoppedWorkers(topology: Topology, facts: Facts): readonly H
 }
 
 /**
- * Plans so that only a worker's own steps wait for its engine to start.
- * That start is slow without a manager: it waits 20 s for each container on an overlay network.
+ * Wraps a planner so that the other hosts' steps do not wait for a stopped worker's Docker Engine to start.
+ * Without a manager, Docker starts slowly: it waits 20 s for each container on an overlay network.
  */
 export function planWithoutWaitingForStoppedWorkers(context: Context, plan: StepPlanner): readonly Step[] {
   const { topology, facts, after: prerequisites } = context

@@ -1,5 +1,5 @@
-// Restores the images of a registry that has lost its storage, into the new storage that the playbook names.
-// It changes nothing else, and skips unreachable hosts.
+// Handles a restore after a registry has lost its storage and the playbook names a new storage.
+// The images are restored into the new storage, nothing else is changed, and unreachable hosts are skipped.
 import { type Product, withPlanner, type Context } from '../../compile/product.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { findLostStorage } from '../../diagnosis/lostStorage.ts'
@@ -37,7 +37,8 @@ function isRestoreIntoNewStorage(topology: Topology, facts: Facts, { set }: Rest
   if (!(dtr ? set.dtr : set.registry)) return false
   if (findLostStorage(topology, facts)) return true
   if (!registry || isOfSwarm(set) || set.images?.kind !== 'copy') return false
-  // After a reboot or an interrupted restore, the members no longer show their old storage.
+  // After a reboot or an interrupted restore, the registry hosts no longer report their old storage.
+  // So compare the playbook's storage with the storage named in the backup instead.
   const members = registry.hosts.flatMap(
     host => lookUpAnswer(registryMemberQuery(registry, host), facts) ?? [],
   )
@@ -49,7 +50,10 @@ function isRestoreIntoNewStorage(topology: Topology, facts: Facts, { set }: Rest
   )
 }
 
-/** Wraps a product of a full restore. If the facts show a restore into a new storage, the product plans only its part of that. */
+/**
+ * Wraps a plugin of a full restore. If the registry has lost its storage and is restored into a new one, the plugin plans only
+ * the steps that this switch needs. Otherwise the plugin is unchanged.
+ */
 export function withRestoreIntoNewStorage(product: Product, source: RestoreSource): Product {
   const isDue = (topology: Topology, facts: Facts) => isRestoreIntoNewStorage(topology, facts, source)
   const { name, place, planners } = product
@@ -101,8 +105,8 @@ function planShare({ name, planners }: Product, context: Context, source: Restor
 }
 
 /**
- * The storage switch points DTR's logins at one manager.
- * They are pointed back at the load balancer only if no unreachable host or pending certificate change would hold that up.
+ * Switching the storage makes DTR verify its logins with a single UCP manager. Returns true if the logins can go back to the load
+ * balancer in the same plan, which requires that all hosts are reachable and that no certificate change is pending.
  */
 function canBalanceLogins(topology: Topology, facts: Facts): boolean {
   const dtrTopology = asDtrTopology(topology)
@@ -116,7 +120,10 @@ function canBalanceLogins(topology: Topology, facts: Facts): boolean {
 const withoutSilentHosts = (topology: Topology, facts: Facts) =>
   withoutLostHosts(topology, listSilentHosts(topology, facts))
 
-/** Leaves out the silent hosts, and the members that a later stage has to set up. */
+/**
+ * Returns a copy of the playbook without the unreachable hosts, and without the registry hosts that still have to be set up
+ * again. A later plan of the repair sets up those registry hosts.
+ */
 function withSurvivorsOnly(topology: Topology, facts: Facts): Topology {
   const answering = withoutSilentHosts(topology, facts)
   const dtrTopology = asDtrTopology(answering)
@@ -149,7 +156,8 @@ function checkDtrCanSwitch(topology: Topology, facts: Facts): readonly Finding[]
 }
 
 /**
- * All members unmount the old storage first: its mount would block every later check, and the old server may return meanwhile.
+ * Stops the registry and unmounts the old storage on all hosts, before any host switches.
+ * The old mount would block every later check, and the old storage server could come back in the middle of the restore.
  */
 function planRegistryLeaves({ topology, after }: Context, source: RestoreSource): readonly Step[] {
   return (topology.registry?.hosts ?? []).map((host): Step => ({
@@ -163,7 +171,8 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     requires: listFormerStorageIsEmptyChecks(topology, source),
     run: [registryScriptOp(detachScript, 'unmount', [], { timeoutSeconds: 150 })],
     goal: [],
-    // Afterwards nothing is mounted, and an earlier restore into the old storage does not count for the new one.
+    // Tell the planner that after this step nothing is mounted, and that an earlier restore into the old storage no longer
+    // counts.
     afterwards: [sharedMountQuery(host), storedImagesQuery(topology, source.set.set, host) ?? []]
       .flat()
       .map(query => ({ ...query, is: null })),
@@ -196,7 +205,7 @@ function planRegistrySwitch({ topology, facts, after }: Context, source: Restore
   return filterStepsKeepingDependencies(steps, step => !isRemoval(step))
 }
 
-/** Refuses a switch to a storage that would be without the images. */
+/** Refuses to switch the registry to a new storage that neither has the images nor can get them from the backup. */
 function checkNewStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { set } = source
   if (!isBackupOf(topology, set, 'name')) {

@@ -1,5 +1,5 @@
-// Restores a cluster without its old hostnames or addresses.
-// The playbook replaces the Raft log, and the backup supplies the data.
+// Restores a cluster whose old host names or addresses are gone, so that the backed-up Raft log cannot be used.
+// A new swarm is created from the playbook instead, and the data is then restored into it from the backup.
 import type { StepReplacer } from './replaceInstalls.ts'
 import { type BackupSet, getSwarmOrigin } from '../../products/backupSets/backupSet.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -24,8 +24,8 @@ import { buildCreateDefinitionsStep, listSavedDefinitions } from './undeclared.t
 import { findDtrMembership } from '../../diagnosis/dtrMembers.ts'
 
 /**
- * Tells the stacks which external objects the restore creates.
- * For a backup in the older format, its networks are added to the playbook's instead, and so are created first.
+ * Tells the stacks which networks and configs the restore will create, so that the stacks can refer to them as external. For a
+ * backup in the older format, the backed-up networks are instead added to the playbook's own networks, which are created first.
  */
 export function withObjectsOfBackup(topology: Topology, facts: Facts, backupSet: BackupSet): Topology {
   const { swarm } = topology
@@ -68,7 +68,8 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
   }
   if (!ucp) return [...leaves, swarm, ...buildCreateDefinitionsStep(topology, source, swarm)]
   const network = keepsDtr ? [buildDtrNetworkStep(swarm)] : []
-  // A manager that was given up still reports the lost swarm's network, which must not count as present.
+  // A manager that was declared lost may still report the old swarm's DTR network.
+  // Declare that the network is gone once the new swarm exists, so that the step that creates it is not skipped.
   const lostNetworks = network.flatMap(({ goal }) => goal).map(check => ({ ...check, is: { names: [] } }))
   const restored = buildRestoreUcpStep(topology, ucp, source, network[0] ?? swarm, [], ucp.sans)
   const certificate = buildRenewCertificateStep(topology, ucp, facts, restored)
@@ -85,8 +86,8 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
 }
 
 /**
- * The restored UCP has a certificate for its old addresses, which DTR would reject, so renew it.
- * No load balancer sends it clients yet, so none is drained.
+ * Builds the step that renews UCP's certificate after a restore. The restored certificate names the old addresses, so DTR would
+ * reject it. The manager is not drained first, because no load balancer sends it clients yet.
  */
 function buildRenewCertificateStep(
   { loadBalancer: _, ...topology }: Topology,

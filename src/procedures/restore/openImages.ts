@@ -50,10 +50,16 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   ]
 }
 
-/** Mount timeout, which a dead server adds to every query. If a slow server is missed, `status` reports it later (RB0560). */
+/**
+ * Timeout for test-mounting the backup's old NFS export. It is short because a dead server adds this delay to every query. If a
+ * slow server is mistaken for a dead one, `runbook status` reports that later (RB0560).
+ */
 const MOUNT_SECONDS = 3
 
-/** If the backup's NFS export still has images, they may be newer, so the backup must not be restored to another storage. */
+/**
+ * Lists the checks that the NFS export from which the backup was made has no images left.
+ * Images there may be newer than the backup, so the backup must then not be restored into a different storage.
+ */
 export function listFormerStorageIsEmptyChecks(
   topology: Topology,
   { set: { registry } }: RestoreSource,
@@ -92,7 +98,8 @@ export function checkRegistryRestore(
   }
   const snapshotTarget =
     images?.kind === 'snapshot' ? inspectSnapshotTarget(topology, facts, source).is : undefined
-  // If members already serve from a storage with images, the restore just skips the snapshot. Refuse only if none serves.
+  // The storage already has images. If a registry host is serving them, the restore just skips the snapshot. If no host is,
+  // refuse the restore.
   if (isRegistryOnly && snapshotTarget === 'filled' && listRegistryAccesses(topology, facts).length === 0) {
     const message = `the storage has images already, as ${topology.registry.hosts[0] ?? ''} sees it`
     const help =
@@ -119,7 +126,8 @@ export function checkFormerStorage(
 }
 
 /**
- * Lets new members start on the restored images, although the load balancers still list dead members that used another storage.
+ * Turns off the check that new registry hosts use the same storage as the old hosts, provided that all old hosts are down.
+ * Otherwise the dead hosts that the load balancers still list would keep the new hosts from starting on the restored images.
  */
 export function withoutGuardOfDeadMembers(product: Product, { set }: RestoreSource): Product {
   if (set.images?.kind !== 'copy') return product
@@ -135,8 +143,8 @@ export function withoutGuardOfDeadMembers(product: Product, { set }: RestoreSour
 }
 
 /**
- * Extends the registry's installation steps so that the images are restored before any registry host starts.
- * The exception is a snapshot of a storage that only the registry can look into.
+ * Extends the registry's installation steps so that the images are restored before any registry host starts. The exception is a
+ * snapshot of a storage that runbook can inspect only through a running registry: there, the hosts start first.
  */
 export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context => {
@@ -154,8 +162,8 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
       images?.kind === 'snapshot'
         ? buildSnapshotSteps(context.topology, context.facts, source, needs)
         : [buildImageRestoreStep(context, source, needs) ?? []].flat()
-    // Check the old export again at run time, since new hosts can read it only once they have an NFS client.
-    // Do so before they mount the new one, after which going back would be a storage migration.
+    // Check again at run time that the old NFS export has no images, because new hosts can read it only once they have an NFS
+    // client. The check runs before the new export is mounted, because going back after that would take a storage migration.
     const isGone = listFormerStorageIsEmptyChecks(context.topology, source)
     const guard = (step: Step): Step => ({ ...step, requires: [...step.requires, ...isGone] })
     const preparations = earlierSteps.map(step => (step.kind === 'registry.mount' ? guard(step) : step))
@@ -183,13 +191,13 @@ function buildImageRestoreStep(
   const stored = lookUpAnswer(imagesQuery, facts)
   const isLossKnown =
     (findRecordedImageLoss(topology, facts) ?? describeSignOfRegistryWipe(topology, facts)) !== undefined
-  // Do not add images if only the swarm was lost and the registry survived,
-  // or if this backup was already restored and nothing was lost since.
+  // Decide whether to add the backup's images to a storage that already has images. They are not added if only the swarm was lost
+  // and the registry survived, or if this backup was already restored and nothing has been lost since.
   const isTopUp =
     stored === 'some' ? isLossKnown || !isOfSwarm(source.set) : stored === 'restored' && isLossKnown
   if (stored === 'some' && !isTopUp) return undefined
   const { host } = imagesQuery
-  // New hosts have not mounted the shared storage yet, so runbook cannot tell whether its images have survived.
+  // If all registry hosts are new, none has mounted the shared storage yet, so runbook cannot tell whether it still has images.
   const mayHaveSurvived =
     topology.storage.kind !== 'local' &&
     registry.hosts.every(member => lookUpAnswer(registryMemberQuery(registry, member), facts) === null)
@@ -200,7 +208,8 @@ function buildImageRestoreStep(
   const uid = String(registry.uid)
   const { source: wantedExport = '', change: mount } = planNfsMount(topology, host) ?? {}
   const outdatedExport = findOutdatedNfsExport(topology, facts, host)
-  // If only the mount options differ, the member's own step remounts, since it first takes the member out of the load balancer.
+  // If the right export is mounted with the wrong options, do not remount it here.
+  // The step that configures the registry host does that, and it takes the host out of the load balancer first.
   const lacksOnlyOptions = outdatedExport === wantedExport
   const remount = outdatedExport === undefined || lacksOnlyOptions ? undefined : mount
   const isMounted = (mount?.goal ?? []).map(check =>
@@ -218,7 +227,7 @@ function buildImageRestoreStep(
       notes: ['no tag is overwritten; tags that were deleted since the backup come back too'],
     }),
     host,
-    // Unless the playbook's export is mounted there, the images would land on the host's local disk or in a former export.
+    // Require that the playbook's NFS export is mounted, or the images would land on the local disk or in a former export.
     requires: remount ? [] : isMounted,
     run: [
       buildRequireDiskSpaceOp(folder, source.imagesMb),
@@ -229,7 +238,8 @@ function buildImageRestoreStep(
       ...buildFetchImagesOps(source, ['', imageFolder, uid, `.runbook-restore-${source.set.set}.begun`]),
       buildUnpackImagesOp([folder, imageFolder, uid]),
     ],
-    // If tags were lost since an earlier restore, that restore's marker must not make this step skip.
+    // An earlier restore leaves a marker file that normally makes this step count as done.
+    // Ignore the marker if tags were lost since.
     goal:
       stored === 'restored' && isTopUp
         ? []

@@ -16,13 +16,17 @@ import {
   type RestoreSource,
 } from './steps.ts'
 
-/** A snapshot replaces the whole storage of the open registry. So it is restored only where that storage is seen to be empty. */
+/**
+ * The state of the storage onto which an image snapshot would be restored.
+ * A snapshot replaces the registry's whole storage, so it is restored only if the storage is known to be empty.
+ */
 
 type SnapshotTarget =
   /** 'begun': an earlier restore of this snapshot was interrupted, so the images in the storage come from the snapshot. */
   | { readonly is: 'filled' | 'begun' }
   /**
-   * The storage may be empty. The checks decide at run time, by reading the storage, or by asking a member that serves by then.
+   * The storage may be empty, and the checks decide that at run time.
+   * They either read the storage directly ('storage'), or ask a registry host that is running by then ('member').
    */
   | { readonly is: 'storage' | 'member'; readonly isEmpty: Check; readonly isFilled: Check }
 
@@ -42,7 +46,9 @@ export function listEmptyStorageQueries(topology: Topology, source: RestoreSourc
   return askStorage ? [askStorage, ...queries] : queries
 }
 
-/** Looks into the storage itself, or else asks a member that serves. */
+/**
+ * Finds out whether the registry's storage has images, by reading it directly if possible, or else by asking a running registry.
+ */
 export function inspectSnapshotTarget(
   topology: Topology,
   facts: Facts,
@@ -64,8 +70,9 @@ export function inspectSnapshotTarget(
 }
 
 /**
- * Builds the steps that restore a snapshot. New hosts see the storage only once the plan has mounted it, so the first step checks
- * again that it is empty, and writes a marker. The second step runs only if that marker exists.
+ * Builds the two steps that restore an image snapshot. New hosts can see the storage only after the plan has mounted it. So the
+ * first step checks again that the storage is empty, and writes a marker file. The second step restores the snapshot only if that
+ * file exists.
  */
 export function buildSnapshotSteps(
   topology: Topology,

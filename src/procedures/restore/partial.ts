@@ -65,7 +65,10 @@ export function createPartialRestore(source: RestoreSource, selection: ArchiveSe
   }
 }
 
-/** Neither step has a goal: only the archive tells what is missing, and both can be repeated. */
+/**
+ * Defaults for the steps that restore one repository or one path. These steps have no "already done" check (`goal`), because only
+ * the archive knows what is missing, and because repeating them is harmless.
+ */
 const partialDefaults = { ...imageRestoreDefaults, needs: [], goal: [], withinSeconds: 0 } as const
 
 function buildExtractFromBackupArchiveOp(
@@ -100,7 +103,7 @@ function planRepositoryRestore(
   const hasAnswered = !isBeforeFirstQuery(facts) && lookUpAnswer(acceptsPushes, facts) !== undefined
   if (hasAnswered && !checkHolds(acceptsPushes, facts))
     return refuse('no member serves and accepts pushes', '`runbook status FILE` says what to do')
-  // Use a separate folder, since that of a full restore would mark the whole storage as restored.
+  // Do not use the folder of a full restore, because unpacking from that folder would mark the whole storage as restored.
   const folder = `${source.spool}/repository-${backupName}`
   const archive = { fetch: `${backupName}/images.tar`, sha256: source.sha256.images ?? '' }
   const file = `${folder}/images.tar`

@@ -91,7 +91,7 @@ import { withoutJoinsOfSilentWorkers, withoutSilentRegistryHosts } from './silen
 import { createUndeclaredServicesProduct } from './undeclared.ts'
 import { isOfSwarm } from '../../products/backupSets/backupSet.ts'
 
-/** How a restore changes the products of `apply`. The others stay as they are. */
+/** The functions that adapt the plugins of `runbook apply` for a restore, by plugin name. Other plugins stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
   [ucpProduct.name, adaptClusterToRestore],
   [swarmProduct.name, adaptClusterToRestore],
@@ -100,7 +100,7 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   [loadBalancer.name, adaptBalancersToRestore],
   [dtrLogins.name, adaptDtrLoginsToRestore],
   [acceptance.name, adaptRegistrySmokeTestToRestore],
-  // Broken images are what a restore repairs, so they must not refuse it.
+  // This plugin reports broken images as errors. Those errors must not block a restore, whose purpose is to repair the images.
   [inventory.name, disableProduct],
   [stacks.name, adaptStacksToRestore],
   [volumes.name, adaptVolumesToRestore],
@@ -145,7 +145,8 @@ function adaptToRepair(product: Product, source: RestoreSource): Product {
     hasClusterSurvived(topology, facts, source.set) ||
     (!topology.ucp && buildSwarmRestoredChecks(topology, source).every(check => checkHolds(check, facts)))
   return spareHealthyMembers(product, {
-    // The rest of a half-applied engine upgrade is left to `apply`, unless the swarm itself has to be restored.
+    // If a Docker Engine upgrade was interrupted, leave the remaining hosts for `runbook apply` to upgrade.
+    // The exception is a restore of the swarm itself.
     keepsEngines: (topology, facts) =>
       findOutdatedEngineHosts(topology, facts).some(host => isActiveNode(facts, host)) &&
       isSwarmWorking(topology, facts),
@@ -174,7 +175,7 @@ function adaptDtrLoginsToRestore(loginsViaBalancer: Product, { set: backupSet }:
   })
 }
 
-/** Makes the backup's product check that the backup set fits the playbook and the hosts. */
+/** Makes the backup plugin check that the chosen backup is compatible with the playbook and with the state of the hosts. */
 function adaptBackupToRestore(product: Product, source: RestoreSource): Product {
   return {
     ...product,
@@ -199,7 +200,9 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
   }
 }
 
-/** The playbook's custom steps run in a restore as they do in `apply`, so all their findings stay. */
+/**
+ * True for the plugin of the user's own steps. They run in a restore just as in `runbook apply`, so all their checks still apply.
+ */
 const isProductOfCustomSteps = ({ place: insertCustomSteps }: Product) => insertCustomSteps !== undefined
 
 function withoutFindingsIrrelevantToRestore(product: Product): Product {
@@ -267,7 +270,10 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
   }
 }
 
-/** Restores the images even if no step restores DTR itself, since its replicas may have survived the loss of their storage. */
+/**
+ * Plans the restore of DTR's images when DTR itself is not restored.
+ * That happens if the replicas survived but lost their storage.
+ */
 function restoreImagesOfSurvivingDtr(
   context: Context,
   source: RestoreSource,
@@ -277,12 +283,13 @@ function restoreImagesOfSurvivingDtr(
   const dtrTopology = asDtrTopology(topology)
   const areImagesPlanned = dtrSteps.some(({ kind }) => kind === 'restore.images')
   if (!dtrTopology || source.set.images?.kind !== 'copy' || areImagesPlanned) return []
-  // Without UCP, no image can be pulled as a test. So rely on the marker files: a storage that has them was not wiped.
+  // While UCP is gone, no test pull can show whether the images are intact.
+  // So look for runbook's marker files in the storage: if they are still there, the storage was not wiped.
   const target = toDirectlyAccessibleStorage(topology.storage)
   const hasMarker = ({ host }: ReplicaSpec): boolean =>
     target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
   if (!hasUcpSurvived(topology, facts, source.set) && dtrTopology.dtr.replicas.some(hasMarker)) return []
-  // If no step starts a replica, only a storage of kind 'path' is sure to be mounted.
+  // If the plan starts no DTR replica, the storage may not be mounted, unless it is a folder on the host (kind 'path').
   if (dtrSteps.length === 0 && topology.storage.kind !== 'path') return []
   const replica = chooseContactReplica(dtrTopology, facts)
   return buildRestoreImageSteps(context, source, replica, afterLast(dtrSteps, after))
@@ -291,7 +298,10 @@ function restoreImagesOfSurvivingDtr(
 const isAddressConflict = (topology: Topology, finding: Finding): boolean =>
   means(finding, 'addressClaimed') && isRefusal(topology, finding)
 
-/** True if another host holds the load balancers' virtual IP. The fix, `apply --prune`, is refused until the restore is done. */
+/**
+ * True if the restore must leave the load balancers alone because another host holds their virtual IP.
+ * `runbook apply --prune` would fix that, but it refuses to run until the restore is done.
+ */
 function mustPostponeBalancers({ topology, facts }: Context): boolean {
   return (
     loadBalancer.wanted(topology) &&
@@ -300,9 +310,10 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
 }
 
 /**
- * Postpones restarts that would change the settings of serving members:
- * - While the load balancers are postponed, members keep their port and scheme, or clients could not reach them.
- * - In a repair, they keep their files and users, unless the storage changes or a repaired member brings a new secret.
+ * Keeps a restore from restarting working registry hosts with new settings, in two cases:
+ * - If the load balancers cannot be updated yet, the hosts keep their port and scheme, or clients could not reach them.
+ * - During `runbook repair`, the hosts keep their config files and users, unless the storage changes or a repaired host would
+ *   start with a new secret.
  */
 function postponeRestartsOfServingMembers(
   context: Context,
@@ -324,14 +335,14 @@ function postponeRestartsOfServingMembers(
     ({ host }) => hasOldEndpoint || hasOutdatedFilesOrUsers(topology, spec, facts, host),
   )
   const findKept = ({ kind, host }: Step) => kind === 'registry.member' && kept.find(one => one.host === host)
-  // A member that does not have the test account yet would refuse the test push, so its step is dropped.
+  // A registry host that does not have the test account yet would refuse the test push, so plan no step at all for that host.
   const refusesLogin = ({ host }: Step): boolean =>
     !hasOldEndpoint && lookUpAnswer(buildSeesTestImageCheck(topology, spec, host, host), facts) === 'down'
   return filterStepsKeepingDependencies(steps, step => !findKept(step) || !refusesLogin(step)).map(step => {
     const member = findKept(step)
     if (!member) return step
     const { id, kind, section, host, needs, withinSeconds, takes } = step
-    // Without its test image, the restored storage would look wiped.
+    // Still push the test image. Without that image, runbook would later conclude that the restored storage was wiped.
     const run = [buildPushTestImageOp(topology, spec, host, member.oldEndpoint)]
     const goal = [buildSeesTestImageCheck(topology, spec, host, host, member.oldEndpoint)]
     const title = `Push a test image through ${host}, which keeps its settings for now`
@@ -373,8 +384,8 @@ function isClusterFindingResolvedByRestore(
   facts: Facts,
 ) {
   const { host } = finding
-  // A surviving worker finds the restored swarm, whose agent then sets the worker's version of UCP.
-  // Other nodes of the lost swarm are cleared.
+  // Ignore the "node of another cluster" error for nodes of the lost swarm. A surviving worker reconnects to the restored swarm,
+  // whose UCP agent then installs the right UCP version on it. The restore wipes the lost swarm's other nodes.
   return (
     means(finding, 'nodeOfOtherCluster') &&
     host !== undefined &&
@@ -397,7 +408,7 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
     : checkSnapshotCommand(topology, source.set)
 }
 
-/** Lets the plan show a step as "only if still needed", because the restored backup may already contain its result. */
+/** Makes the plan show a step as "only if still needed", because restoring the backup may already do what the step would do. */
 function markOnlyIfStillNeeded(step: Step, { topology }: Context, { set: backupSet }: RestoreSource): Step {
   const hosts = [pickFirstManager(topology, backupSet)]
   return { ...step, mayFollow: { ...step.mayFollow, checks: step.goal, hosts } }
@@ -414,7 +425,10 @@ function adaptRegistrySmokeTestToRestore(smokeTest: Product, source: RestoreSour
 const isRegistryLeftForRepair = (context: Context, { set: backupSet }: RestoreSource): boolean =>
   mustDtrChangesWaitForUcp(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
 
-/** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
+/**
+ * Adapts the deployment of stacks for a restore. Restoring the swarm already brings back their services. The stacks are deployed
+ * last, once the registry serves their images again.
+ */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
   const findings: Product['findings'] = (topology, facts) =>

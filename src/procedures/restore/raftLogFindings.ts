@@ -1,4 +1,4 @@
-// The guards of a restore that does not use the newest Raft log.
+// Safety checks for a restore that cannot use the swarm state (the Raft log) of the newest backup.
 import { type RestoreSource, pickFirstManager } from './steps.ts'
 import { type BackupSet, listManagersOfBackup } from '../../products/backupSets/backupSet.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -14,8 +14,8 @@ const isSwarmGone = (topology: Topology, facts: Facts): boolean =>
   getClusterSpec(topology)?.managers.every(host => lacksManagerState(topology, facts, host)) === true
 
 /**
- * Queries whether the old swarm's managers still answer, before a new swarm replaces it.
- * A copy under another name replaces nothing.
+ * Lists the queries that test whether the old swarm's managers still answer, before a new swarm replaces the old one.
+ * A restore onto a cluster with a different name replaces no swarm, and so needs no queries.
  */
 export function listFormerManagerQueries(topology: Topology, facts: Facts, backupSet: BackupSet) {
   const replacesSwarm = needsNewSwarm(topology, facts, backupSet) && isBackupOf(topology, backupSet, 'name')
@@ -25,8 +25,8 @@ export function listFormerManagerQueries(topology: Topology, facts: Facts, backu
 }
 
 /**
- * Refuses to skip the backup's Raft log while its host still exists with the same name and address,
- * and only needs to be a manager.
+ * Refuses to restore without the backed-up swarm state (the Raft log) if that state could be restored after all. That is the case
+ * if the backed-up host still exists with the same name and address, and the playbook merely does not list it as a manager.
  */
 export function checkRaftLogIsNotPassedOver(
   topology: Topology,
@@ -61,7 +61,10 @@ function checkFormerManagersAreGone(
   return [createFinding('RB0591', [getClusterSectionName(topology), 'managers'], message, help)]
 }
 
-/** Warns about what is lost without the newest Raft log, and refuses to replace a swarm whose manager still answers. */
+/**
+ * Checks a restore that cannot use the newest backup's swarm state (the Raft log).
+ * Warns about what will be lost, and refuses the restore if a manager of the old swarm still answers.
+ */
 export function checkRestoreWithoutRaftLog(
   topology: Topology,
   facts: Facts,

@@ -1,4 +1,4 @@
-// Rejoins wiped workers during a restore of volumes only.
+// Sets up wiped workers again during `runbook restore --volume`, so that their volumes can be restored onto them.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context } from '../../compile/product.ts'
 import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
@@ -23,13 +23,17 @@ import { listSuccessorsOf } from '../../diagnosis/machines.ts'
 const listNodeInstallers = (topology: Topology) =>
   [os, docker, images, ucp, swarm].filter(product => product.wanted(topology))
 
-/** Lists the wiped workers whose lost volumes are all being restored, so that no service starts there without its data. */
+/**
+ * Lists the wiped workers that may rejoin the swarm, because this restore covers every backed-up volume that they have lost.
+ * On any other wiped worker, a service could start without its data.
+ */
 export function listWipedWorkersSafeToRejoin(
   topology: Topology,
   facts: Facts,
   { only: requested }: RestoreSource,
 ) {
-  // Custom steps that precede a product may prepare the host, such as by mounting the disk of its volumes.
+  // Rejoin no worker if the playbook has steps with `before:`.
+  // This restore does not run them, and the host may need them, for example to mount the disk for its volumes.
   const customSteps = listStepEntries(topology.steps ?? [])
   const mayNeedCustomSetupFirst = customSteps.some(({ spec: { before: product } }) => product !== undefined)
   if (!requested || mayNeedCustomSetupFirst) return []
@@ -65,7 +69,7 @@ export function checkWorkersCanBeSetUp(
   return findingsOfRestore.filter(({ host = '' }) => workers.includes(host))
 }
 
-/** Builds the steps of `apply` that set these workers up, and remove their old entries from the swarm. */
+/** Builds the same steps as `runbook apply` for setting up these workers, and for removing their dead nodes from the swarm. */
 export function buildRejoinSteps(
   { topology, facts }: Context,
   workers: readonly HostName[],

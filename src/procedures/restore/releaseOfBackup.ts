@@ -1,5 +1,5 @@
-// A new swarm has no release history.
-// Its stacks are deployed from the Compose files, with the image versions that match their data.
+// A swarm that a restore has created from scratch has no history of deployments.
+// So its stacks are deployed from the Compose files, but with the image versions that match the restored data.
 import { managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 import { observeStack, pickStackManager } from '../apply/stacks/observation.ts'
 import { isSwarmLost } from './volumeTargets.ts'
@@ -17,7 +17,7 @@ import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { isSameImage } from '../../products/stacks/releases.ts'
 import { formatCommandLine } from '../apply/stacks/beforeRelease.ts'
 
-/** The images of a service's tasks that have outlived the managers. */
+/** A service whose tasks still run on workers although all managers are lost, and the images that those tasks run. */
 interface SurvivingService {
   readonly service: string
   readonly runningImages: readonly string[]
@@ -43,7 +43,7 @@ export function isMissingFromNewSwarm(
   return isSwarmLost(topology, facts) || (managesSwarmOf(facts, manager, backupSet) && hasComeUp === false)
 }
 
-/** Returns the tag of a surviving service whose tag this variable sets. */
+/** Finds a still running service whose image tag is set by the given Compose variable, and returns the tag that it runs. */
 function findRunningTag(
   topology: Topology,
   stack: StackSpec,
@@ -58,8 +58,8 @@ function findRunningTag(
 }
 
 /**
- * Gives a stack the image tags of its surviving tasks, or else those in the backup.
- * The repositories always come from the playbook.
+ * Returns the stack with each image tag replaced by the tag that its surviving tasks run, or else by the tag in the backup.
+ * The repository part of each image name always comes from the playbook.
  */
 export function withReleaseOfBackup(
   topology: Topology,
@@ -78,8 +78,8 @@ export function withReleaseOfBackup(
     kept,
     (value, name) => findRunningTag(topology, written, name, survivors) ?? value,
   )
-  // Store the playbook's own values too, so that the first release shows which values were overridden,
-  // and the next `apply` keeps those.
+  // Also keep the playbook's own value of each overridden variable.
+  // The first deployment then shows which variables were overridden, and the next `runbook apply` preserves the overrides.
   const ownValues = mapValues(
     filterByName(released, name => Object.hasOwn(current, name)),
     (value, name) => value || (written.variables[name] ?? ''),

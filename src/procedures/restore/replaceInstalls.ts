@@ -94,7 +94,8 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
   const stoppedWorkers = findStoppedWorkers(topology, facts)
   const wouldReconnect = (host: HostName): boolean =>
     isWorkerOfBackedUpManager(topology, host, source.set, facts)
-  // A worker with an outdated volume leaves too, and rejoins once that volume's services are stopped.
+  // A worker that holds a stale copy of a moved volume must leave the swarm too.
+  // It rejoins once the volume's services are stopped.
   const leaving = new Set([
     ...listNodesThatMustLeaveLostSwarm(topology, source.set, facts),
     ...listHostsWithOutdatedVolume(topology, facts, source).filter(host =>

@@ -20,7 +20,10 @@ export function factsWithoutReplicas(facts: Facts, replicas: readonly ReplicaSpe
   return new Map([...facts].map(([key, value]) => [key, isAboutReplica(key) ? null : value]))
 }
 
-/** Makes the restore of DTR first delete replicas that are older than the backup, since it needs hosts without any. */
+/**
+ * Extends the step that restores DTR so that it first deletes the replicas that are older than the backup.
+ * `dtr restore` needs hosts that have no replica.
+ */
 export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly ReplicaSpec[]): Step {
   if (restore.kind !== 'restore.dtr' || outdated.length === 0) return restore
   const replicaKeys = outdated.map(replica => factKey(dtrReplicaQuery(replica)))
@@ -42,8 +45,8 @@ export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly Re
 }
 
 /**
- * Makes a product restore the swarm without touching the managers whose state is older than the backup.
- * Clients may have written to those too, so `recover site-rejoin` compares both swarms before it clears them.
+ * Wraps a plugin so that the restore does not touch managers whose swarm state is older than the backup. Clients may have written
+ * to those managers too, so `runbook recover site-rejoin` later compares the two swarms before it wipes them.
  */
 export function leaveOutOutdatedManagers(product: Product, backupSet: BackupSet): Product {
   if (product.place || backupSet.swarm.withoutManagers === undefined) return product

@@ -18,7 +18,10 @@ import {
 import { nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 import { managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 
-/** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
+/**
+ * Works out which parts of a cluster (the swarm, UCP, DTR) have survived.
+ * A restore brings back only the lost parts, and a surviving part may have changed in any way since the backup.
+ */
 
 /** True if UCP still runs in the swarm that was backed up, and that swarm has a leader. */
 export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: BackupSet): boolean {
@@ -31,8 +34,9 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: Backu
 }
 
 /**
- * True if a missing volume must be restored into the running swarm, without restoring the swarm: UCP has survived or, without
- * UCP, the swarm works without the backed-up manager or was created anew.
+ * True if a volume is missing, and must be restored into the running swarm without restoring the swarm itself.
+ * With UCP, that is the case if UCP has survived.
+ * Without UCP, it is the case if the swarm works without the backed-up manager, or was newly created.
  */
 export function mustRestoreVolumesIntoRunningSwarm(
   topology: Topology,
@@ -51,7 +55,7 @@ export function mustRestoreVolumesIntoRunningSwarm(
   return mustKeepSwarm && listMissingVolumes(topology, facts).some(({ volume }) => isInBackup(volume))
 }
 
-/** True if a swarm without UCP works, and does not need the backup's Raft log. */
+/** True if a plain swarm (without UCP) has a quorum, although the restore cannot use the backed-up Raft log. */
 function worksWithoutRaftLog(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const working = findManagersWithQuorum(topology.swarm?.managers ?? [], facts)
   return (
@@ -81,7 +85,10 @@ export function hasDtrSurvived(topology: Topology, facts: Facts, backupSet: Back
   )
 }
 
-/** True if DTR outlived UCP, but needs changes. These cannot be planned yet: without UCP, DTR does not list its members. */
+/**
+ * True if DTR has survived the loss of UCP and needs changes.
+ * The changes cannot be planned until UCP is back, because DTR cannot list its replicas without UCP.
+ */
 export function mustDtrChangesWaitForUcp(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return false
@@ -105,7 +112,7 @@ function doDtrReplicasMatchPlaybook(dtrTopology: DtrTopology, facts: Facts): boo
   return runningAsWanted.length === wanted.length && runningAsWanted.length === installed.length
 }
 
-/** Says what DTR needs after a restore that postpones it. */
+/** Returns the advice on how to bring DTR back after a restore that has left DTR untouched. */
 export function describeCommandsAfterRestore(topology: Topology, facts: Facts): string {
   const replicas = topology.dtr?.replicas ?? []
   const survivors = replicas.filter(

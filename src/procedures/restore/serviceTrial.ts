@@ -1,4 +1,5 @@
-// A trial restore of declared services: each dump is loaded into a throwaway server on one member, and counted.
+// Test restore for the services under `services:`.
+// Each dump is loaded into a throwaway server on one member, and its rows are counted.
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { listLeaders } from '../../diagnosis/customServices.ts'
@@ -55,7 +56,7 @@ function buildSteps(
   const scratch = `${source.spool}/service-${service.name}.trial`
   const megabytes = String(Math.ceil(part.bytes / 1024 ** 2))
   const live = service.data?.live ? 'live' : ''
-  // A backup set that was made without `count` must bring back at least one row.
+  // If the backup has no row count to compare with, require at least one restored row.
   const expected = part.unit === 'rows' ? String(part.count) : '1'
   const trialArgs = [member.address, trial, String(service.withinSeconds), load, live, count, expected]
   const group = `trial ${part.name}`

@@ -14,8 +14,8 @@ export function listSilentHosts(topology: Topology, facts: Facts): readonly Host
 }
 
 /**
- * Plans the storage and the open-source registry without unreachable members.
- * No data is left out, since all members share the storage.
+ * Makes the storage and registry plugins skip unreachable registry hosts.
+ * That loses no data, because all hosts share one storage.
  */
 export function withoutSilentRegistryHosts(product: Product): Product {
   if (product.name !== 'storage' && product.name !== 'registry') return product
@@ -30,7 +30,9 @@ export function withoutSilentRegistryHosts(product: Product): Product {
   })
 }
 
-/** Leaves out the join of a silent worker, for which the volumes and the stacks would wait. */
+/**
+ * Removes the steps that join unreachable workers, because the restore of volumes and stacks would have to wait for those steps.
+ */
 export function withoutJoinsOfSilentWorkers(product: Product): Product {
   return withPlanner(product, context => {
     const { topology, facts } = context

@@ -4,7 +4,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, substituteBackupName } from '../../products/backupSets/backupSet.ts'
 import { findSnapshotRestore } from './steps.ts'
 
-/** Compares the playbook's way to restore a snapshot with the one that a backup set names. */
+/** Compares the playbook's command for restoring an image snapshot with the command that is saved in the backup. */
 export function checkSnapshotCommand(
   topology: Topology,
   { set: backupName, images }: BackupSet,

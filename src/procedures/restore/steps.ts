@@ -49,7 +49,7 @@ import { buildBackupRecord } from '../backup/verify.ts'
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import { chooseAdvertiseAddress } from '../apply/swarm/join.ts'
 
-/** The data to restore alone, whether it is lost or not. */
+/** Limits a restore to the named data, which is restored even if it is not lost. */
 export interface RestoreScope {
   readonly volumes: readonly string[]
   /** The host that gets the volumes. */
@@ -69,27 +69,27 @@ export interface RestoreSource {
   readonly sha256: { readonly [part in PartName]?: string }
   readonly data?: readonly StoredDataPart[]
   readonly only?: RestoreScope
-  /** A later backup whose swarm state cannot be restored, since its manager is gone. */
+  /** A newer backup whose swarm state cannot be restored, because the manager on which it was made is gone. */
   readonly newerSwarmLeftOut?: BackupSet
-  /** The name of an earlier backup whose swarm state could be restored. */
+  /** The name of an older backup whose swarm state can still be restored. It is suggested to the user as an alternative. */
   readonly earlierSwarmSet?: string
-  /** True if the operator has chosen the set. */
+  /** True if the user named the backup to restore, and false if runbook chose it. */
   readonly isNamed?: boolean
-  /** True for a stage of a repair, which applies no edit of the playbook to healthy members. */
+  /** True if `runbook repair` runs this restore. Pending playbook edits are then not applied to healthy cluster members. */
   readonly isStage?: boolean
   readonly imagesMb?: number
   readonly imagesSnapshot?: Snapshot
-  /** The playbook's restic repository. A backup never stores where its snapshots are. */
+  /** The restic repository, taken from the playbook, because a backup does not store the location of its repository. */
   readonly restic?: ResticSpec
   readonly passphrase?: { readonly secret: string }
   /** Folder on the hosts that holds the backup's archives during the restore. */
   readonly spool: string
 }
 
-/** The phrase in a step's note for data that is replaced but kept. The restore's summary repeats such notes. */
+/** Marks a step's note that says where replaced data is kept. The restore's summary repeats every note with this phrase. */
 export const SET_ASIDE = 'is set aside as'
 
-/** The start of a note on data that stays on a host where it is no longer used. */
+/** Starts a step's note about old data that stays on a host but is no longer used. The restore's summary repeats such notes. */
 export const LEFT_BEHIND = 'is left behind:'
 
 export const SEE_OTHER_SETS = '`runbook backup list FILE` shows the backups that do'
@@ -131,20 +131,20 @@ export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   }
 }
 
-/** Returns the manager on which a lost swarm comes back. */
+/** Returns the manager on which to restore a lost swarm: the backed-up manager if still listed, else the first manager. */
 export function pickFirstManager(topology: Topology, { swarm }: BackupSet): HostName {
   const managers = listClusterManagers(topology)
   return managers.includes(swarm.host) ? swarm.host : (managers[0] ?? swarm.host)
 }
 
-/** Returns the host on which a lost DTR comes back. */
+/** Returns the host on which to restore DTR: the backed-up replica's host if still listed, else the first replica's host. */
 export function pickFirstReplicaHost({ dtr }: Topology, backupSet: BackupSet): HostName {
   return (dtr?.replicas.find(({ id }) => id === backupSet.dtr?.replicaId) ?? dtr?.replicas[0])?.host ?? ''
 }
 
 /**
- * Records which backup is being restored. If the restore stops before DTR is back, `apply` then refuses to install an empty one.
- * @param missing the objects that a new swarm lacks, as a JSON list
+ * Saves on the host which backup is being restored, so that `runbook apply` will not install an empty DTR if the restore fails.
+ * @param missing the swarm objects (such as secrets) that a newly created swarm lacks, as a JSON list
  */
 export function buildRecordRestoreOp(
   backupSet: BackupSet,
@@ -191,7 +191,7 @@ export function buildRestoreSwarmStep(
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
       buildRecordRestoreOp(source.set, lostReleases),
-      // This must be the last op: once it has run the goal holds, so a resumed run would skip later ops.
+      // This command must come last. Once it has run, the step counts as done, so a resumed run would skip any later commands.
       {
         exec: { ...restore, stdin: buildNodeKeyRef(host, { folder }) },
         timeoutSeconds: topology.ucp ? 900 : 1800,
@@ -214,7 +214,7 @@ export function buildSwarmRestoredChecks(topology: Topology, source: RestoreSour
   const folder = restoreFolderOf(source)
   const working = { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) }
   const hasLeaderCheck = { fact: 'docker.swarm', host, is: working }
-  // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
+  // A leader does not prove that the Raft snapshot was taken and dead nodes were removed. With UCP, the next step does both.
   const doesUcpRestoreFinishSwarm = topology.ucp !== undefined
   if (doesUcpRestoreFinishSwarm) return [hasLeaderCheck]
   const markers = [RESTORING_MARKER, FINISHING_MARKER].map(marker => `${folder}/${marker}`)
@@ -274,7 +274,7 @@ export function buildRestoreUcpStep(
   }
 }
 
-/** Builds the step that finds out, before any host joins, whether the password has changed since the backup. */
+/** Builds the step that checks, before any host joins, that the restored UCP accepts the playbook's admin password. */
 export function buildLoginStep(ucp: UcpSpec, { id, host }: Step): Step {
   const goal = [{ ...ucpConfigQuery(ucp, host, 'scheduling_configuration'), is: { login: 'ok' } }]
   return {
@@ -410,8 +410,8 @@ function buildDtrRestoreStorageFlags({ storage, dtr }: Topology): readonly strin
 }
 
 /**
- * Adds the step that attaches the restored DTR to an NFS export with mount options, which only `reconfigure` accepts.
- * Until then the replica gets no clients: it has no images, and what they pushed would stay on its local disk.
+ * Adds a step that attaches an NFS export with mount options to the restored DTR, since only `dtr reconfigure` accepts them.
+ * Until then the replica is kept out of the load balancer: it has no images, and pushes would end up on its local disk.
  */
 export function withNfsExport({ topology, facts }: Context, restored: Step): readonly Step[] {
   const dtrTopology = asDtrTopology(topology)

@@ -14,7 +14,7 @@ import { nameCreatedObjects } from './undeclared.ts'
 
 const NOTHING_REPLACED = 'no existing data is replaced'
 
-/** The parts of a backup set that users know, each with the steps that restore it. */
+/** The contents of a backup as the summary names them, each with the kinds of steps that restore it. */
 const PARTS: readonly {
   readonly part: PartName
   readonly data: string
@@ -26,7 +26,10 @@ const PARTS: readonly {
   { part: 'images', data: 'the images', kinds: ['restore.images', 'restore.snapshot'] },
 ]
 
-/** Says what the pending steps of a restore do to the users' data. If `isBrief`, it does not say what they leave alone. */
+/**
+ * Returns the summary lines that tell the user which data a restore will bring back, replace or leave out.
+ * `isBrief` omits the lines about data that stays unchanged.
+ */
 export function summarizeRestore(
   topology: Topology,
   source: RestoreSource,
@@ -39,8 +42,9 @@ export function summarizeRestore(
   const contents = listContents(source, pending)
   const restored = contents.filter(({ isRestored }) => isRestored).map(({ name }) => name)
   const untouched = contents.filter(({ isRestored }) => !isRestored).map(({ name }) => name)
-  // Joins are omitted: a surviving worker leaves its swarm only if the backup does not know it, and the plan shows that.
-  // So is `dtr.remove`: it runs on another replica's host, whose data stays.
+  // Two kinds of deleting steps are not reported as replacing data.
+  // A join makes a surviving worker leave its swarm only if the backup does not know the worker, and the plan already shows that.
+  // `dtr.remove` runs on another replica's host, whose data stays.
   const deleted = pending
     .filter(step => !isJoinStep(step) && step.kind !== 'dtr.remove')
     .flatMap(step => listDeletions(step).map(data => ({ data, host: step.host })))
@@ -63,7 +67,10 @@ export function summarizeRestore(
   return lines
 }
 
-/** Names the registry and the volumes that a restore is asked for, and that both its backup set and the topology have. */
+/**
+ * Returns the names of the registry and volumes that this restore can bring back: those that were requested, and that exist in
+ * both the backup and the playbook.
+ */
 export function listRestorableData(
   topology: Topology,
   { set: backupSet, data = [], only }: RestoreSource,
@@ -82,7 +89,7 @@ function describeNewSwarm(source: RestoreSource, pending: readonly Step[]): stri
   return `the swarm, made anew from the playbook${madeByHand}`
 }
 
-/** Names each part of the backup set, and says whether a pending step restores it. */
+/** Lists the contents of the backup (such as the swarm, the images or a volume), and whether this plan restores each item. */
 function listContents(source: RestoreSource, pending: readonly Step[]) {
   const { set: backupSet, data = [] } = source
   const hasSnapshot = backupSet.images?.kind === 'snapshot'

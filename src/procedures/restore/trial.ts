@@ -1,4 +1,4 @@
-// A trial restore: each volume of a backup set is restored beside the live one, checked, and removed again.
+// Test restore of volumes: each volume in a backup is restored next to the live volume, verified, and removed again.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
@@ -43,7 +43,7 @@ import {
 import { buildServiceTrial } from './serviceTrial.ts'
 import type { RestoreSource } from './steps.ts'
 
-/** @param source its `only` names the volumes to try */
+/** Returns the plugins for a test restore of the volumes in `source.only` and of the given services. */
 export function productsForTrial(
   source: RestoreSource,
   services: readonly string[] = [],
@@ -52,7 +52,7 @@ export function productsForTrial(
     ...disableProduct(volumes),
     wanted: () => source.only?.volumes.length !== 0,
     listPlanningQueries: (topology, facts = new Map()) => [
-      // These answers tell which manager works.
+      // Query every manager, so that the test restore can pick a manager that works.
       ...(getClusterSpec(topology)?.managers ?? []).flatMap(host => [
         swarmQuery(host),
         swarmNodesQuery(host),
@@ -78,7 +78,10 @@ export function productsForTrial(
   })
 }
 
-/** Prefers to test a volume on its own node, which already has its service's image and other mounts. */
+/**
+ * Lists the volumes to test-restore, each with the node to test it on.
+ * The volume's own node is preferred, because that node already has the service's image and its other mounts.
+ */
 function listTrialRestores(
   topology: Topology,
   facts: Facts,
@@ -152,7 +155,7 @@ function buildTrialSteps(
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     ...(isDump && { mayPrint: listDumpSecrets(topology, volume) }),
   }
-  // The verdict is printed here, because the output of the step above may be withheld.
+  // The test result is printed by this cleanup step, because the output of the step above may be hidden to protect secrets.
   const discard: Step = {
     ...common,
     id: `volume.discard@${host}:${volume.name}`,

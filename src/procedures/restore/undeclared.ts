@@ -1,4 +1,5 @@
-// Gives a new swarm the networks, configs and services that were made by hand in the lost one.
+// When a restore creates a new swarm, this recreates the networks, configs and services that were added to the lost swarm by
+// hand.
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
@@ -37,8 +38,8 @@ import {
 } from './steps.ts'
 
 /**
- * A volume name from the store becomes a command argument on a host, so only plain names are used.
- * A templated name, such as `data-{{.Task.Slot}}`, counts as missing.
+ * Volume names come from the backup and become command arguments on a host, so only names that match this pattern are used.
+ * A volume with a templated name, such as `data-{{.Task.Slot}}`, is treated as missing.
  */
 const PLAIN_VOLUME = /^[\w/][\w./@+-]*$/
 
@@ -50,7 +51,10 @@ function listVolumeCopyQueries(topology: Topology, { swarm: { services = {} } }:
   return hosts.map(host => factQuery(copiesFact, host, [...new Set(volumes)]))
 }
 
-/** Returns the node that a service needs for its data, or why it must not start. */
+/**
+ * Decides where to recreate a manually created service.
+ * Returns the node to pin it to (`pin`) if only that node has its data, or the reason why it must not be started (`obstacle`).
+ */
 function placeService(
   topology: Topology,
   facts: Facts,
@@ -89,8 +93,8 @@ export function listSavedDefinitions(backupSet: BackupSet): readonly string[] {
 const MAX_NAMES = 3
 
 /**
- * Names the objects that these steps create in a new swarm, if any.
- * Omits services that need a manually created secret, since they may not come back.
+ * Returns the names of the networks, configs and services that these steps recreate in a new swarm, for the restore's summary.
+ * Omits services that need a manually created secret, because creating them may fail.
  */
 export function nameCreatedObjects(steps: readonly Step[], { swarm }: BackupSet): string | undefined {
   const needsLostSecret = (object: string): boolean => {
@@ -104,8 +108,8 @@ export function nameCreatedObjects(steps: readonly Step[], { swarm }: BackupSet)
 }
 
 /**
- * The step has no goal, since an object that cannot be created must not fail the restore.
- * It records what is missing, for `status`.
+ * Builds the step that recreates swarm objects from the backup. The step has no success check (`goal`), because an object that
+ * cannot be created must not fail the restore. It saves a list of the missing objects instead, which `runbook status` reports.
  */
 function buildCreateStep(
   source: RestoreSource,
@@ -183,7 +187,10 @@ function forecastMissingObjects(topology: Topology, facts: Facts, backupSet: Bac
   return [createFinding(NOT_BACK, ['backup'], message, 'declare in the playbook what the copy needs of them')]
 }
 
-/** The services come last, since they may use the playbook's stacks, and the secrets that its steps create. */
+/**
+ * The plugin that recreates the manually created services of a lost swarm.
+ * It runs last, because those services may depend on the playbook's stacks, or on secrets that the user's own steps create.
+ */
 export function createUndeclaredServicesProduct(source: RestoreSource): Product {
   const { set: backupSet } = source
   const isDue = (topology: Topology, facts: Facts): boolean => needsNewSwarm(topology, facts, backupSet)

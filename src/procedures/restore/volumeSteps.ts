@@ -1,4 +1,5 @@
-// The steps that bring volumes back. Their services stay stopped from before the cluster is repaired until the data is in place.
+// Builds the steps that restore volumes. The services that use a volume are stopped before the cluster is repaired, and stay
+// stopped until the volume's data is in place.
 import { findCopy, listAnonymousVolumes, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { digest } from '../../plan/canonical.ts'
@@ -42,7 +43,10 @@ import { describeCommandsDueAfterRestore } from './releaseOfBackup.ts'
 
 const LONG_TIMEOUT = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 
-/** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
+/**
+ * Returns the manager that runs the swarm commands of a volume restore.
+ * If the swarm is being restored too, that is the restored manager, since it is the only manager at first.
+ */
 export function pickRestoreManager(topology: Topology, facts: Facts, source: RestoreSource): HostName {
   if (!isSwarmLost(topology, facts)) return pickStackManager(topology, facts)
   return pickFirstManager(topology, source.set)
@@ -59,24 +63,25 @@ export function buildVolumeRestoreSteps(
 ): readonly Step[] {
   const chosen = chooseVolumeTargets(topology, facts, source).targets
   const loaded = chosen.filter(target => !canKeepCopyOnTarget(topology, facts, target))
-  // Loading data may fail, so volumes that keep their existing copy come first.
+  // Handle the volumes that keep their existing data first, so that a failure to load another volume's backup does not hold them
+  // up.
   const targets = [...chosen.filter(target => !loaded.includes(target)), ...loaded]
   const manager = pickRestoreManager(topology, facts, source)
-  // An interrupted restore may have left services stopped whose data is back.
+  // An interrupted restore may have restored a volume but left its services stopped. Start those services too.
   const held = readVolumeUses(topology, facts)?.held ?? []
   const leftStopped = listServicesToStop(
     locateVolumes(topology, facts).flatMap(one => (one.is === 'home' && !source.only ? one : [])),
   ).filter(({ spec }) => held.includes(spec.Name))
   const services = [...listServicesToStopForRestore(targets), ...leftStopped]
-  // If a volume is lost, its service should stay stopped after a failure, rather than start without its data.
+  // After a failed restore, the services are restarted only if no volume was lost. Otherwise they would start without their data.
   const hasData = targets.every(({ located }) => located.is === 'home')
   // Disk space on a node without an engine is checked later, when its volume is restored.
   const measurable = loaded.filter(
     ({ located, host }) => located.is !== 'none' && lookUpAnswer(volumeCopiesQuery(topology, host), facts),
   )
   const restores = targets.map(target => {
-    // With `--volume`, download first to shorten the downtime.
-    // A full restore covers only lost volumes, whose services must stop at once.
+    // With `--volume`, the services may still be working, so download the backup before stopping them, to shorten the downtime.
+    // A full restore covers only lost volumes, whose services must be stopped at once.
     const downloadsFirst = source.only !== undefined && measurable.includes(target)
     const step = buildRestoreStep(topology, facts, source, manager, target, downloadsFirst)
     return downloadsFirst
@@ -109,8 +114,8 @@ export function buildVolumeRestoreSteps(
 }
 
 /**
- * Saves the anonymous volumes before the stop, since the swarm deletes them with a stopped service,
- * including those of earlier tasks.
+ * Extends the step that stops the services so that it first saves their anonymous volumes.
+ * Swarm deletes those volumes when a service is stopped, including the volumes of the service's earlier tasks.
  */
 function withAnonymousVolumesSetAside(
   topology: Topology,
@@ -133,7 +138,8 @@ function withAnonymousVolumesSetAside(
 }
 
 /**
- * True if the target host's copy is newer than the backup: the volume has moved there since, or has moved away and was then lost.
+ * True if the target host already has newer data than the backup, so that nothing needs to be loaded. That happens if the volume
+ * has moved to this host since the backup, or if it moved away, was lost at its new host, and left the original here.
  */
 function canKeepCopyOnTarget(topology: Topology, facts: Facts, target: VolumeTarget): boolean {
   const { located, hasMovedHere: hasMovedHereSinceBackup } = target
@@ -150,7 +156,10 @@ function stillHasOriginalOfBackup(topology: Topology, facts: Facts, { volume, pa
   return copyCreatedAt === originalCreatedAt
 }
 
-/** Until its volume is replaced, a service stays pinned to the host with the old data, in case it has to start again. */
+/**
+ * Lists the services to stop for a restore. Until its volume has been replaced, a service stays pinned to the host with the old
+ * data, so that it can be restarted there if the restore fails.
+ */
 export function listServicesToStopForRestore(targets: readonly VolumeTarget[]): readonly ServiceToStop[] {
   const locations = targets.map(({ located, volume, host: targetHost }) => {
     const hostWithOldData = isWithItsService(located) ? located.host : undefined
@@ -165,13 +174,17 @@ function chooseStagingPaths(source: RestoreSource, { volume, part, host }: Volum
 }
 
 function identifyRestore({ set: backupSet }: RestoreSource, { located, volume, part, host }: VolumeTarget) {
-  // The same backup may be restored twice, so the id also depends on the previous restore's id.
+  // Derive the id from the previous restore's id too, so that restoring the same backup a second time gets a different id.
   const restore = digest([backupSet.set, host, located.record?.restore ?? '']).slice(0, 12)
-  // A whole restore may take this volume from a later backup set, so the set's name alone does not identify the copy.
+  // Include the archive's checksum, because the backup's name alone does not identify the data: a full restore may take this
+  // volume from a newer backup than the rest of the cluster.
   return { restore, copyId: digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12) }
 }
 
-/** @param idOfFinishedCopy if a copy with this id is in place, the volume needs no more space */
+/**
+ * Returns the arguments for the script that checks whether a host has enough disk space to restore a volume.
+ * @param idOfFinishedCopy if the host already has a restored copy with this id, no more space is needed
+ */
 function listSpaceCheckArgs(source: RestoreSource, target: VolumeTarget, idOfFinishedCopy = '') {
   return [...listDiskSpaceArgs(chooseStagingPaths(source, target)), idOfFinishedCopy]
 }
@@ -239,12 +252,12 @@ function buildRestoreStep(
     needs: [],
     run: [
       hold,
-      // restic has already downloaded the files into the staging volume, and preparing it again would delete them.
+      // Do not clear the staging volume if an earlier step has already had restic download the files into it.
       ...(isDownloaded && part.snapshot?.kind === 'folder'
         ? []
         : [buildPrepareStagingOp(source, target, isDownloaded)]),
       ...buildFillOps(topology, manager, source, volumeRestore),
-      // Stopping the services again also removes the temporary service that has loaded a dump.
+      // Stop the services a second time, because that also removes the temporary service that has loaded the dump.
       hold,
       volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name, copyId], LONG_TIMEOUT),
       ...noteImages,

@@ -38,11 +38,14 @@ export interface VolumeTarget {
   readonly volume: Located['volume']
   readonly part: StoredDataPart
   readonly host: HostName
-  /** True if this host has newer data that the restored swarm does not know about. The data is kept, and its host is recorded. */
+  /**
+   * True if the volume has moved to this host since the backup, so the host has newer data that the restored swarm does not know
+   * about. That data is kept, and the swarm is told the volume's new host.
+   */
   readonly hasMovedHere?: true
 }
 
-/** The reason for which a volume cannot be restored, and the way out. */
+/** Why a volume cannot be restored, and what the user can do about it. */
 interface Obstacle {
   readonly why: string
   readonly help: string
@@ -50,7 +53,7 @@ interface Obstacle {
 
 export const isSwarmLost = (topology: Topology, facts: Facts) => readVolumeUses(topology, facts) === null
 
-/** Chooses the volumes that `--volume` names, or else those that are lost. */
+/** Chooses the volumes to restore: the volumes named by `--volume`, or without that flag, every volume that is lost. */
 export function chooseVolumeTargets(topology: Topology, facts: Facts, source: RestoreSource) {
   const { set: backupSet, data = [], only } = source
   const targets: VolumeTarget[] = []
@@ -77,7 +80,10 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
   return { targets, findings }
 }
 
-/** Returns undefined if the volume needs no step: its node has outlived the swarm. */
+/**
+ * Chooses the node onto which a volume is restored, or explains why none fits.
+ * Returns undefined if the volume needs no restore, because its node has survived the loss of the swarm with the data intact.
+ */
 function chooseTarget(
   topology: Topology,
   facts: Facts,
@@ -185,7 +191,10 @@ function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): read
   })
 }
 
-/** True if the host's engine cannot say whether it has the volume. "No copy" would be null, not undefined. */
+/**
+ * True if the host's Docker Engine cannot say whether it has the volume.
+ * `findCopy` returns undefined in that case, and null if the engine says that the volume does not exist.
+ */
 const isEngineSilentOnVolume = (topology: Topology, facts: Facts, { volume }: Located, host: HostName) =>
   isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
 
@@ -199,7 +208,8 @@ function findHostWithUnreadableCopy(
 ): HostName | undefined {
   const isNewMachine = (host: HostName) => diagnoseHost(facts, host).is === 'empty'
   const hasNoSwarm = isSwarmLost(topology, facts)
-  // A host that is no longer listed as a worker keeps its volumes, and only the lost swarm knew which ones.
+  // A host that the playbook no longer lists as a worker still has its volumes.
+  // Only the lost swarm knew which volumes were there, so check such hosts too.
   const spares = hasNoSwarm ? listSpareHosts(topology) : []
   const formerWorkers = spares.filter(host => !hasManagerState(facts, host))
   const possibleHosts = hasNoSwarm ? [...eligibleHosts, ...formerWorkers] : []
@@ -212,8 +222,8 @@ function findHostWithUnreadableCopy(
 }
 
 /**
- * Returns the time after which a copy is newer than the backup, in Unix seconds.
- * Allows for clock skew, since the upload and the volume's creation are timed on different machines.
+ * Returns the Unix time, in seconds, after which a newly created copy of a volume counts as newer than the backup.
+ * It allows for clock skew, because the backup's upload and the volume's creation are timed by different machines.
  */
 function getCutoffForNewerCopies(
   { born: volumeCreatedAt = 0 }: StoredDataPart,
@@ -226,8 +236,8 @@ function getCutoffForNewerCopies(
 }
 
 /**
- * After the loss of a swarm, finds the surviving host with newer data than the backup: the volume's host at backup time,
- * or one to which it has moved since.
+ * After the loss of a swarm, finds a surviving host whose copy of a volume is newer than the backup.
+ * That is either the host on which the volume was backed up, or a host to which the volume has moved since.
  */
 function findHostWithNewerDataThanBackup(
   topology: Topology,
@@ -247,7 +257,10 @@ function findHostWithNewerDataThanBackup(
   return hasStayedInUseSinceBackup ? originalHost : undefined
 }
 
-/** Lists the nodes that can take a volume. With `--volume`, a wiped worker is rejoined only if no current node fits. */
+/**
+ * Lists the nodes onto which a volume can be restored.
+ * With `--volume`, wiped workers, which would have to rejoin the swarm first, are listed only if no active node fits.
+ */
 function listHostsForVolume(topology: Topology, facts: Facts, { volume }: Located, source: RestoreSource) {
   const manager = pickStackManager(topology, facts)
   const nodesAfterPlan = listPlannedNodes(topology, facts, manager) ?? []

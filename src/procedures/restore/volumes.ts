@@ -1,4 +1,4 @@
-// Adapts the products of a restore plan so that it also restores the stacks' volumes.
+// Adapts the plugins for the swarm, the stacks and the volumes, so that a restore also brings back the stacks' volumes.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Context, type Product, withPlanner } from '../../compile/product.ts'
 import { listHostsWithData, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
@@ -47,7 +47,10 @@ import { disableProduct } from '../../compile/idle.ts'
 
 const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
 
-/** Makes the volumes product restore the volumes, after the stacks. With `--volume`, it is the only product in the plan. */
+/**
+ * Makes the volumes plugin plan the restore of the volumes, which runs after the stacks' steps.
+ * With `--volume`, no other plugin changes anything.
+ */
 export function adaptVolumesToRestore(product: Product, source: RestoreSource): Product {
   const listJoiningWorkers = (topology: Topology, facts: Facts) => {
     const { targets } = chooseVolumeTargets(topology, facts, source)
@@ -100,7 +103,10 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
   }
 }
 
-/** Waits for the restored stacks' client checks, unless a migration must run first. A repair runs the checks between its stages. */
+/**
+ * Adapts the final wait for the stacks' `client` checks to a restore. A stack is skipped if it first needs a command such as a
+ * database migration. During `runbook repair` the whole wait is skipped, because the repair runs these checks itself.
+ */
 export function adaptStackClientsToRestore(product: Product, { isStage, only, set }: RestoreSource): Product {
   if (isStage) return disableProduct(product)
   return withPlanner(product, context => {
@@ -121,7 +127,10 @@ function checkVolumeLocationsAreKnown(topology: Topology, facts: Facts): readonl
   })
 }
 
-/** Stops the services of lost volumes as soon as there is a swarm, before a node joins on which they could start. */
+/**
+ * Adds a step that stops the services of lost volumes as soon as the swarm is back.
+ * It runs before any node joins, because a service could start on that node without its data.
+ */
 export function stopServicesFirst(
   context: Context,
   source: RestoreSource,
@@ -129,11 +138,12 @@ export function stopServicesFirst(
 ): readonly Step[] {
   const { topology, facts, after } = context
   const stop = buildVolumeRestoreSteps(topology, facts, source).find(isStop)
-  // A new swarm needs no stop step, because these services are created there without tasks.
+  // A newly created swarm needs no stop step, because the services of lost volumes are created there in a stopped state.
   if (!stop || steps.some(({ kind }) => kind === 'restore.newSwarm')) return steps
   const swarm = steps.find(({ kind }) => kind === 'restore.swarm')
   const mustWait = ({ needs }: Step): boolean => !swarm || needs.includes(swarm.id)
-  // A restored manager starts tasks immediately, so first block the lost volumes there, or a task would start without its data.
+  // A restored manager starts tasks immediately, and a task would get an empty volume in place of a lost one.
+  // So first make the lost volumes unmountable on that manager.
   const manager = { name: source.set.swarm.host, role: 'manager' }
   const { targets } = chooseVolumeTargets(topology, facts, source)
   const barred = targets
@@ -148,7 +158,10 @@ export function stopServicesFirst(
   return [{ ...stop, needs: swarm ? [swarm.id] : after }, ...rest]
 }
 
-/** Lists the hosts that still have the old copy of a volume that has moved. A restored swarm would start the services there. */
+/**
+ * Lists the hosts that still have a stale copy of a volume that has moved since the backup.
+ * The restored swarm does not know about the move, and would start the volume's services on the stale copy.
+ */
 export function listHostsWithOutdatedVolume(topology: Topology, facts: Facts, source: RestoreSource) {
   const moved = chooseVolumeTargets(topology, facts, source).targets.filter(
     ({ hasMovedHere }) => hasMovedHere,
@@ -171,7 +184,10 @@ function listServicesPlacedAwayFromData(
   })
 }
 
-/** Refuses to deploy a service on a node without its intact volume. Applies to removed stacks, which have no release to keep. */
+/**
+ * Refuses a restore that would deploy a service on a node other than the one that holds its intact volume. This concerns only
+ * services that are no longer deployed, because they have no running version that the restore could keep instead.
+ */
 function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): readonly Finding[] {
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
   return locateVolumes(topology, facts).flatMap(located => {
@@ -186,8 +202,8 @@ function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): 
 }
 
 /**
- * Plans the stacks that a restore deploys. The services of lost volumes are created stopped, so the steps that finish their
- * releases have to follow the volumes.
+ * Plans the deployment of stacks during a restore. The services of lost volumes are created stopped, so the steps that wait for
+ * those services (`finishes`) are returned separately, to run after the volumes are restored.
  */
 export function planStacksOfRestore(context: Context, source: RestoreSource) {
   const { topology, facts } = context
@@ -224,10 +240,10 @@ const hasKeptValues = (stack: StackSpec, { overridden = {} }: RestoreSource['set
   (stack.keep?.replicas ?? []).length > 0
 
 /**
- * Lists the stacks that a restore must not deploy, because the deployment would do one of the following:
+ * Lists the stacks that a restore must not deploy, because deploying them would do one of the following:
  * - start services before their data is restored, or on a node that lacks the data
- * - apply an edit of the playbook
- * - overwrite preserved values, which cannot be read until the swarm is back
+ * - apply a pending playbook edit
+ * - overwrite values that exist only in the swarm (such as overridden variables), which cannot be read until the swarm is back
  */
 function listStacksUnsafeToRedeploy(
   topology: Topology,
@@ -279,7 +295,10 @@ function listServicesOutlivingManagers(topology: Topology, facts: Facts) {
 
 const withoutDigest = (image: string | undefined) => image?.split('@')[0]
 
-/** Lists the running images that a restore would replace. Only images are compared: the rest was lost with the managers. */
+/**
+ * Lists the services that still run on surviving workers, and whose image the restore would replace with a different one.
+ * Only the images can be compared, because the rest of each service's definition was lost with the managers.
+ */
 export function listRunningImagesLostByRestore(topology: Topology, facts: Facts, source: RestoreSource) {
   const { services: imagesInBackup } = source.set
   const isWholeRestore = source.only === undefined
@@ -294,7 +313,7 @@ export function listRunningImagesLostByRestore(topology: Topology, facts: Facts,
   })
 }
 
-/** Warns of services that end up with a different image than in the backup, or than in the playbook. */
+/** Warns about stacks whose images differ between the backup and the playbook, or between the backup and the running services. */
 function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { set: backupName, services: backedUp = {} } = source.set
   const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts)
