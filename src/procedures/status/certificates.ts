@@ -1,4 +1,7 @@
-/** The certificates that endpoints serve, and their renewal. UCP and DTR have status rows of their own. */
+/**
+ * Builds the status rows for the TLS certificates of the open-source registry and the stacks. (UCP and DTR have their own rows.)
+ * Also decides which expiring certificates a repair may replace.
+ */
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { servedCertificateFact } from '../../os/certificate.ts'
@@ -78,7 +81,10 @@ function listEnterpriseCertificateQueries({ ucp, dtr }: Topology) {
   }
 }
 
-/** Lists the queries that tell a repair which of the playbook's certificates replace one that expires soon. */
+/**
+ * Lists the queries from which a repair learns which installed certificates expire soon, and so may be replaced from the
+ * playbook.
+ */
 export function listRenewalQueries(topology: Topology): readonly FactRef[] {
   const ofEnterprise = Object.values(listEnterpriseCertificateQueries(topology)).flat()
   const clocks = ofEnterprise.map(({ host }) => factQuery(clockFact, host))
@@ -86,7 +92,8 @@ export function listRenewalQueries(topology: Topology): readonly FactRef[] {
 }
 
 /**
- * Lists the sections whose expiring certificate a repair can replace. A new CA for UCP, or a new hostname for DTR, needs `apply`.
+ * Lists the playbook sections ('ucp', 'dtr', 'registry') whose certificate expires soon and can be replaced by a repair.
+ * A certificate that brings a new CA for UCP, or a new host name for DTR, can be installed only by `runbook apply`.
  */
 export function listRenewableSections(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology

@@ -1,4 +1,4 @@
-/** The disks that a cluster can fill. */
+/** Checks the free space on the disks that hold the cluster's data. */
 import type { Disk } from '../../compile/endpoint.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
@@ -15,7 +15,7 @@ export function isShortOfRoom({ minFreeDiskMb }: Topology, freeMb: number, sizeM
   return freeMb < (minFreeDiskMb ?? Math.min(DEFAULT_MIN_FREE_MB, sizeMb / 10))
 }
 
-/** Lists the folders that may lie on other disks than the engines' data. */
+/** Lists the data folders whose free space is checked separately, because they may be on other disks than Docker's data root. */
 export function listWatchedFolders(topology: Topology) {
   const { registry, dtr, storage, backup, docker } = topology
   const watch = (of: Disk['of'], hosts: readonly HostName[], path: string | undefined) =>
@@ -30,7 +30,7 @@ export function listWatchedFolders(topology: Topology) {
     ...(replica && storage.kind === 'nfs'
       ? watch('storage', [replica.host], `volumes/dtr-registry-nfs-${replica.id}/_data`)
       : []),
-    // `status` does not need a host that only stores backups.
+    // Skip a host that does nothing but store backups, because `runbook status` does not depend on such a host.
     ...(store && 'host' in store && usedHosts(topology).includes(store.host)
       ? watch('backups', [store.host], store.path)
       : []),

@@ -1,4 +1,4 @@
-// Reports database backups that may be incomplete, and restores that were.
+// Reports database backups that may be incomplete, and past restores that left out some data.
 import { asRiskUnlessAccepted, isAccepted } from '../../compile/accept.ts'
 import { listBackupCaveats, listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
@@ -16,7 +16,7 @@ const DOUBTS = [
   { code: UNCHECKED_PIPE, doubt: 'comes from a pipe whose failure would go unseen' },
 ] as const
 
-/** Reports the copies and dumps of a backup that may lack data, although their checksums match. */
+/** Reports backed-up volumes and database dumps that may be incomplete, even though their checksums are correct. */
 export function checkCaveats(topology: Topology, caveats: readonly Caveat[]): readonly Finding[] {
   return DOUBTS.flatMap(({ code, doubt }) =>
     caveats
@@ -29,8 +29,8 @@ export function checkCaveats(topology: Topology, caveats: readonly Caveat[]): re
 }
 
 /**
- * Marks the copies in a new backup that may lack data, so that a restore prefers an older backup.
- * If no older copy is better, nothing is marked.
+ * Returns the warnings to attach to the parts of a new backup that may be incomplete, so that a restore prefers an older backup.
+ * A part gets no warning if no older backup has a better copy of it.
  */
 export function listMarksOfDoubts(
   topology: Topology,

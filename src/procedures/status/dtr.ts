@@ -61,7 +61,7 @@ export function listDtrProblems(topology: Topology, facts: Facts, replicas: Grou
   ]
 }
 
-/** Prints DTR's own report on its database. */
+/** Builds the status row for DTR's database, from the cluster status that DTR itself reports. */
 function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts, { members }: Group): StatusRow {
   const item = 'DTR database'
   const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)), facts)
@@ -76,7 +76,7 @@ function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts, { member
     ...(cluster.even ? ['even number of members'] : []),
     ...cluster.issues,
   ]
-  // The last report of a replica stays fresh for a while after its host has died.
+  // DTR keeps reporting a replica as healthy for a while after its host has died, so do not count replicas that are not serving.
   const unconfirmed = members.filter(({ id = '', isWanted, isServing }) => {
     const report = cluster.members[id]
     return isWanted && report && isMemberHealthy(report) && !isServing

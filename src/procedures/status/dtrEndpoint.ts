@@ -71,7 +71,7 @@ function inferFromReplicas(topology: Topology, facts: Facts, membership: DtrMemb
   const { members } = readReplicas({ topology, facts, lost: [] })
   const health = members.filter(({ isWanted }) => isWanted).map(({ isServing }) => isServing)
   const isOpen = doBalancersForwardToProduct(topology, facts, 'dtr')
-  // After a cutover, DTR's name leads to another registry.
+  // After a migration, the load balancer sends DTR's clients to another registry, so a failure of DTR no longer affects them.
   const isReplaced = topology.loadBalancer?.dtr?.servedBy !== undefined
   const hasFailed =
     ['lost', 'no-login'].includes(diagnoseDtrHealth(membership).verdict) ||
@@ -83,7 +83,10 @@ function inferFromReplicas(topology: Topology, facts: Facts, membership: DtrMemb
     : { state: 'unknown', detail: 'could not tell' }
 }
 
-/** DTR's database has the repositories and their tags. The images' layers are a data item of their own. */
+/**
+ * Describes DTR's database, which holds the repositories and tags, for `runbook status` and backups.
+ * Image layers are listed separately.
+ */
 export function listDtrDataItems(topology: Topology): readonly DataItem[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []

@@ -59,7 +59,10 @@ function sumUpRows(rows: readonly StatusRow[]): ProductHealth['state'] {
   return rows.every(({ state }) => state === 'ok' || state === 'unknown') ? 'unknown' : 'degraded'
 }
 
-/** With UCP, the engines' line also covers the swarm. */
+/**
+ * Summarizes the health of the Docker Engines.
+ * With UCP, the status has no separate line for the swarm, so this includes the swarm.
+ */
 function sumUpEngines(topology: Topology, facts: Facts, engines: Group): Summary {
   const summary = topology.swarm ? assessEngines(engines) : assessSwarm(topology, facts)
   const hasFault = engines.members.some(({ reason }) => reason !== undefined)

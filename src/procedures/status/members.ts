@@ -1,4 +1,7 @@
-/** Prints the members of a group as rows and problems, and those that fail their clients behind a balancer. */
+/**
+ * Builds the status rows and problems for individual cluster members, including members that pass their health check but fail
+ * real client requests.
+ */
 import type { ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { listFailingMembers, mayGetClients } from '../../diagnosis/failingMembers.ts'
@@ -78,8 +81,8 @@ export function buildFailingMemberRows(topology: Topology, facts: Facts): readon
 }
 
 /**
- * A single request through the load balancer reaches a good or a bad member by chance.
- * This corrects its verdict with the tests of each member.
+ * Wraps the health check of a registry endpoint so that it also uses the tests of each registry host.
+ * A single test request through the load balancer is not enough, because it reaches a working or a broken host by chance.
  */
 export function withTestsOfMembers(
   topology: Topology,

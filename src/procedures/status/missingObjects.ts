@@ -1,5 +1,5 @@
-// If a restore into a new swarm could not recreate an object,
-// the cluster is at risk until the object exists or the playbook accepts its loss.
+// Reports the swarm objects (such as secrets) that a restore into a new swarm could not recreate.
+// The cluster counts as at risk until they exist again, or until the playbook accepts their loss with `accept:`.
 import { asRiskUnlessAccepted } from '../../compile/accept.ts'
 import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
@@ -11,7 +11,7 @@ import { listAbsentObjects, swarmObjectsQuery } from '../../products/swarmObject
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { withoutDeclaredObjects } from '../backup/undeclared.ts'
 
-/** Lists the restored backups that have left something missing. */
+/** Lists the past restores that could not recreate some swarm objects, each with the names of those objects. */
 function listRestoresWithGaps(topology: Topology, facts: Facts) {
   const records = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
   const withGaps = records.filter(({ missing, reset }) => missing?.length && !reset)

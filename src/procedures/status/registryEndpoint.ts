@@ -36,7 +36,7 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     if (wanted.every(({ state }) => state === 'empty')) return NOT_INSTALLED
     const serving = wanted.filter(({ isServing }) => isServing)
     const members = { noun: 'member', up: serving.length, of: wanted.length, spare: serving.length - 1 }
-    // Without a shared address, clients try one balancer after another.
+    // One successful test is enough, because without a virtual IP, clients try the load balancers one after another.
     const results = listClientResults(topology, facts)
     const pulled = results.filter(({ pull }) => pull === 'ok')
     if (pulled.some(({ push }) => push === 'ok'))
@@ -48,12 +48,13 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     if (answered.some(({ push = 'ok' }) => push === 'ok'))
       return { state: 'served', detail: 'answers; no pull tried', members }
     if (answered.length > 0) return { ...describeRefusedPushes(name), detail: 'pushes fail', members }
-    // Clients may trust a CA that runbook does not know.
+    // A certificate that the test cannot verify does not prove an outage, because real clients may trust a CA that runbook does
+    // not.
     if (results.some(isCertificateUnverified))
       return { state: 'unknown', detail: 'its certificate is not trusted', members }
     const isDown = results.length > 0 || doBalancersForwardToProduct(topology, facts, 'registry') === false
     if (!isDown) return { state: 'unknown', detail: 'could not tell', members }
-    // On a hung mount, a member still passes its own health check, so subtract those without storage.
+    // A registry host with a hung storage mount still passes its own health check, so do not count such hosts as up.
     const able = serving.filter(({ host }) => !group.withoutStorage.includes(host)).length
     return { ...NO_REQUEST_WORKS, members: { ...members, up: able, spare: able - 1 } }
   }
@@ -66,7 +67,8 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
 }
 
 export function listStorageProblems(topology: Topology, facts: Facts): readonly Problem[] {
-  // Report storage errors only if the registry fails. A new host may just lack the storage client.
+  // Report storage errors only if they make the registry fail.
+  // Otherwise the cause may just be a new host without a storage client.
   const isRegistryFailingOnStorage = topology.dtr
     ? isDtrStorageFailing({ topology, facts, lost: [] })
     : readRegistryMembers({ topology, facts, lost: [] }).isBlocked

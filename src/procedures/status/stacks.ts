@@ -22,7 +22,10 @@ import type { StackSpec } from '../../playbook/stacks.ts'
 import { listDatabases } from '../../products/volumes/declared.ts'
 import { nameStackCertificate } from './certificates.ts'
 
-/** Lists the releases that a restore has reverted, as `IMAGE of SERVICE`, until their services get that image or a later one. */
+/**
+ * Lists the image versions that a restore has rolled back and that still need to be deployed again, as `IMAGE of SERVICE`.
+ * An entry disappears once that image has been deployed again, or once the service no longer runs the restored image.
+ */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
   const backupRecords = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
   const revertsByRestore = backupRecords.flatMap(({ lostReleases = [] }) => lostReleases)
@@ -49,7 +52,10 @@ export function listDueCommands(topology: Topology, facts: Facts) {
   )
 }
 
-/** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
+/**
+ * Returns a status row for each stack service.
+ * A service whose tasks are running is healthy, even if it differs from the playbook.
+ */
 export function buildStackStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const dueCommands = listDueCommands(topology, facts)
   return (topology.stacks ?? []).flatMap(spec => {
@@ -79,7 +85,8 @@ function isServiceDown({ wanted: declared, progress, difference }: ServiceObserv
   if (!isDeployed) return true
   if (!progress || countServingTasks(progress) !== 0) return false
   const swarmExpectsTasks = progress.wanted > 0
-  // A service scaled to 0 is down if that differs from the playbook. It does not differ if an autoscaler controls the replicas.
+  // A service that is scaled to 0 counts as down if the playbook wants replicas.
+  // If an autoscaler controls the number of replicas, 0 is not a difference from the playbook, so the service is not down.
   const playbookExpectsTasks = (declared.spec.Mode.Replicated?.Replicas ?? 0) > 0
   const differsFromPlaybook = difference.changes.length > 0
   return swarmExpectsTasks || (playbookExpectsTasks && differsFromPlaybook)
@@ -103,7 +110,7 @@ function judgeByClient(
     : { state: 'down', client: 'fails', detail: 'its client fails' }
 }
 
-/** Names the stacks whose tasks all run, and whose client fails. */
+/** Returns the names of the stacks that fail their `client` check (a test request) although all their tasks are running. */
 export function listStacksFailingClients(topology: Topology, facts: Facts): readonly string[] {
   return (topology.stacks ?? [])
     .filter(spec => lookUpClientResult(topology, facts, spec)?.works === false)

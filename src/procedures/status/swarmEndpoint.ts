@@ -90,12 +90,13 @@ function canReplicasReachUcpBalancer(topology: Topology, facts: Facts): boolean 
   return didAnyGetThrough ? true : undefined
 }
 
-/** The managers keep the services, secrets and configs, and with UCP its users and grants. */
+/** Describes the managers' data for `runbook status` and backups: services, secrets and configs, plus UCP's users and grants. */
 export function listSwarmDataItems(topology: Topology): readonly DataItem[] {
   const judge: DataItem['judge'] = facts => {
     const { quorum, orphans } = diagnoseSwarm(topology, facts)
     if (getClusterSpec(topology)?.managers.some(host => hasManagerState(facts, host))) return 'there'
-    // A host that the playbook does not list as a manager may have this swarm's state, or that of an older swarm.
+    // If a host that is not one of the playbook's managers has swarm state, that state may belong to this swarm or to an older
+    // one. So it is unknown whether the data is lost.
     if (quorum !== 'absent' || isSwarmStateOnAnyHost(topology, facts)) return 'unknown'
     return orphans.length > 0 ? 'lost' : 'absent'
   }
