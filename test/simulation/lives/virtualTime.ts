@@ -66,6 +66,7 @@ export class VirtualTime implements VirtualClock {
       const handle = {
         timer: undefined as Timer | undefined,
         unref: () => handle,
+        [Symbol.dispose]: (): void => clear(handle),
       }
       const arm = (): void => {
         handle.timer = this.addTimer(ms, () => {
@@ -76,7 +77,7 @@ export class VirtualTime implements VirtualClock {
       if (!repeats || ms >= SHORTEST_INTERVAL_MS) arm()
       return handle
     }
-    const clear = (handle?: ReturnType<typeof start>): void => {
+    const clear = (handle?: { timer: Timer | undefined }): void => {
       this.timers = this.timers.filter(timer => timer !== handle?.timer)
     }
     Object.assign(globalThis, {
