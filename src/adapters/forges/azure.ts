@@ -61,7 +61,7 @@ export function createAzureForge(job: CiJob): Forge {
     },
     findPullRequest: (commit, branch) => findPullRequest(pullsUrl, callApi, commit, branch),
     async readBranchTip(branch) {
-      // The filter matches every name that starts with it.
+      // Azure DevOps treats the filter as a prefix, so `main` also matches `main-old`. Pick the exact branch from the results.
       const prefix = encodeURIComponent(`heads/${branch}`)
       const refs = await readList(callApi, `${base}/refs?filter=${prefix}&${VERSION}`)
       const branchRef = refs.find(({ name }) => name === `refs/heads/${branch}`)
@@ -146,7 +146,10 @@ async function findPullRequest(
   }
 }
 
-/** Pull requests are listed by their creation, so one that was open for long is not on the first page. */
+/**
+ * Searches several pages of pull requests. Azure DevOps sorts the list by creation time, so a pull request that was open for a
+ * long time may not be on the first page.
+ */
 async function findInPages(
   callApi: CallApi,
   url: string,

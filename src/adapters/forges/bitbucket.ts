@@ -103,7 +103,10 @@ function getQueryOfNextPage(page: unknown): string {
 const MAX_SEARCHED_PAGES = 20
 const HASH_PATH_BY_STATE = { MERGED: ['merge_commit', 'hash'], OPEN: ['source', 'commit', 'hash'] }
 
-/** Reads the pages of merged and of open pull requests in turn, since the wanted one is nearly always on a first page. */
+/**
+ * Searches the merged and the open pull requests for a commit. Alternates between the two lists page by page, because the pull
+ * request is nearly always on the first page of one list.
+ */
 async function findListedPullRequest(
   base: string,
   callApi: CallApi,

@@ -12,7 +12,7 @@ export type AccountName = string | number
 export interface ExistingComment {
   readonly id: string
   readonly body: string
-  /** The account of the token with which the pull request's job wrote the comment. */
+  /** The account that posted the comment, which is the owner of the CI job's API token. */
   readonly author: Account
   /** Time of the last edit, by the hosting service's clock. NaN if the service does not report it. */
   readonly editedMs: number
@@ -64,7 +64,10 @@ export interface Forge {
   readonly rendersMermaid: boolean
   /** Escapes lines of a comment that the hosting service would run as slash commands, as GitLab does. */
   escapeCommands?(text: string): string
-  /** Finds the comment that runbook posted on a pull request. `pullNumber` is given to check approvals; the default is the CI job's. */
+  /**
+   * Finds runbook's own comment on a pull request, by the `marker` text at the start of the comment.
+   * @param pullNumber defaults to the pull request of the current CI job. Callers pass a number when they check approvals.
+   */
   find(marker: string, pullNumber?: string): Promise<ExistingComment | undefined>
   /** Finds the pull request into `branch` that was merged as `commit`, or that is open with `commit` as its head. */
   findPullRequest(commit: string, branch: string): Promise<PullRequest | undefined>
@@ -92,7 +95,7 @@ export type CallApi = (
 
 /** Thrown if the CI job has no API token or the token lacks permission, as in pull requests from forks. */
 export class NotAllowed extends CommandError {}
-/** Thrown if a request got no verdict: after a timeout, a server error, or a rate limit that has outlasted the retries. */
+/** Thrown if an API request ends in a timeout, a server error, or a rate limit that lasts through all retries. */
 export class Unanswered extends CommandError {}
 
 const TIMEOUT_MS = 30_000
@@ -136,7 +139,7 @@ export function createApiClient(
       },
     )
     const { status, text } = response
-    // GitHub's secondary limits may come without headers.
+    // GitHub may report its secondary rate limits without any rate limit headers, so check the response text too.
     if (isRateLimited(response) || (status === 403 && /rate limit/i.test(text)))
       throw new Unanswered(
         'unreachable',
@@ -156,8 +159,8 @@ export function createApiClient(
 }
 
 /**
- * Returns a function that tells whether a pull request comment was written by runbook's own account (the API token's).
- * runbook updates only its own comment, because another user could edit the plan shown in theirs.
+ * Returns a function that tells whether a pull request comment was written by the account that runbook's API token belongs to.
+ * runbook must not put its plan into another user's comment, because that user could then edit the plan.
  */
 export function createIsTokenOwnerCheck(
   callApi: CallApi,

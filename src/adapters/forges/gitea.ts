@@ -34,7 +34,8 @@ export function createGiteaForge(job: CiJob): Forge {
     commentBudget: 60_000,
     rendersHtml: true,
     rendersMermaid: true,
-    // A token without the scope read:user cannot learn its account. It still updates a comment, but trusts none.
+    // If the token lacks the scope read:user, runbook cannot look up which account it posts as. It then still updates an existing
+    // comment. But when it checks approvals, it trusts only comments from the built-in Actions account.
     ...createIssueCommentApi(
       base,
       env,
@@ -58,13 +59,19 @@ export function createGiteaForge(job: CiJob): Forge {
   }
 }
 
-/** Returns the variable that holds the token, or for the error message those that could. */
+/**
+ * Returns the name of the environment variable that holds the API token. If no such variable is set, returns the possible names
+ * as text for the error message.
+ */
 function findTokenName(env: NodeJS.ProcessEnv): string {
   const names = ['GITEA_TOKEN', 'FORGEJO_TOKEN', 'GITHUB_TOKEN']
   return names.find(name => env[name]) ?? 'GITEA_TOKEN, or in Actions GITHUB_TOKEN'
 }
 
-/** Looks among the 50 last updated pull requests, since Gitea finds only merged ones by their commit. */
+/**
+ * Finds the pull request of a commit among the 50 most recently updated pull requests. Gitea's own lookup by commit is not
+ * enough, because it misses pull requests that are still open.
+ */
 async function findPullRequest(
   base: string,
   callApi: CallApi,
@@ -84,13 +91,13 @@ async function findPullRequest(
     author: readUser(pull['user']),
     isMerged: typeof pull['merged_at'] === 'string',
     head: getStringField(pull, 'head', 'sha'),
-    // `base.sha` is the branch's tip, which contains the pull request once it is merged.
+    // We need a commit without the pull request's changes. `base.sha` is the branch's tip, which includes them after the merge.
     base: getStringField(pull, 'merge_base'),
     reviews: listApprovals(reviews, readUser),
   }
 }
 
-/** Gitea has no bot accounts that its API would show, but its built-in accounts have negative ids. */
+/** Gitea's API does not mark accounts as bots. Its built-in accounts have negative ids, so any positive id counts as a person. */
 function readUser(user: unknown): Account {
   return toReviewAccount(user, ['login', 'id'], Number(getField(user, 'id')) > 0)
 }

@@ -23,7 +23,10 @@ import {
 
 const LEVELS = { error: 'failure', warning: 'warning', note: 'notice' } as const
 
-/** Returns the URL of the API for that of the website. GitHub Enterprise Server has it on its own host, the cloud on another. */
+/**
+ * Converts the URL of a GitHub website to the URL of its API. GitHub's cloud serves the API on a separate host, such as
+ * api.github.com. GitHub Enterprise Server serves it on the same host, under /api/v3.
+ */
 export function getGithubApiUrl(website: string): string {
   const { hostname, origin } = new URL(website)
   return hostname === 'github.com' || hostname.endsWith('.ghe.com')
@@ -89,7 +92,11 @@ export function createGithubForge(job: CiJob): Forge {
   }
 }
 
-/** @param isPresumedOwn decides whose comment is runbook's own if the token's account cannot be looked up */
+/**
+ * Creates the functions that find, post and update runbook's comment on a GitHub or Gitea pull request.
+ * @param isPresumedOwn guesses from a comment's author whether runbook wrote the comment. The guess is needed when the API does
+ * not reveal which account the token belongs to.
+ */
 export function createIssueCommentApi(
   base: string,
   env: NodeJS.ProcessEnv,
@@ -161,7 +168,10 @@ export function isMergeQueueJob(env: NodeJS.ProcessEnv): boolean {
   return env['GITHUB_EVENT_NAME'] === 'merge_group'
 }
 
-/** A merge queue's commit belongs to no pull request yet. Its branch names the last pull request that the commit has. */
+/**
+ * Returns the number of the pull request that a merge queue job is testing. The queue's commit does not belong to a pull
+ * request yet, so the number is read from the queue's branch name, which names the last pull request included in the commit.
+ */
 function findQueuedPullNumber(env: NodeJS.ProcessEnv, commit: string): string | undefined {
   if (!isMergeQueueJob(env) || env['GITHUB_SHA'] !== commit) return undefined
   return /^refs\/heads\/gh-readonly-queue\/.+\/pr-(\d+)-[0-9a-f]+$/.exec(env['GITHUB_REF'] ?? '')?.[1]
@@ -174,7 +184,10 @@ export function isPullRequestOfCommit(pull: JsonObject, commit: string, branch: 
     : pull['state'] === 'open' && getField(pull, 'head', 'sha') === commit
 }
 
-/** Lists the approvals that are their reviewer's latest verdict. GitHub and Gitea list reviews oldest first. */
+/**
+ * Lists the approving reviews. A reviewer's later decision replaces their earlier decision, which relies on GitHub and Gitea
+ * listing reviews oldest first.
+ */
 export function listApprovals(
   reviews: readonly JsonObject[],
   toAccount: (user: unknown) => Account,

@@ -34,7 +34,7 @@ export function createGitlabForge(job: CiJob): Forge {
   const isOwnComment = createIsTokenOwnerCheck(callApi, `${api}/user`, 'username')
   return {
     name: 'gitlab',
-    // The limit is 1 MiB by default, and a character may take three bytes.
+    // GitLab limits a comment to 1 MiB by default, and one character can take three bytes.
     commentBudget: 340_000,
     rendersHtml: true,
     rendersMermaid: true,
@@ -80,8 +80,9 @@ export function createGitlabForge(job: CiJob): Forge {
 }
 
 /**
- * Returns when a note's text was last written. An emoji, a reply or resolving moves `updated_at` too, and only GraphQL tells
- * them from an edit. If that is refused, as before GitLab 15.9, every such change counts as an edit.
+ * Returns the time at which the text of a GitLab comment ("note") was last edited. The REST field `updated_at` also changes
+ * when somebody adds an emoji, replies or resolves the thread, so we ask the GraphQL API for the real edit time. If GitLab
+ * refuses that query, as versions before 15.9 do, falls back to `updated_at`.
  */
 async function readTimeOfText(note: JsonObject, graphqlUrl: string, callApi: CallApi): Promise<number> {
   const [createdMs, updatedMs] = [getTimeField(note, 'created_at'), getTimeField(note, 'updated_at')]
@@ -94,10 +95,11 @@ async function readTimeOfText(note: JsonObject, graphqlUrl: string, callApi: Cal
   const times = getField(answer, 'data', 'note')
   const editedMs = getTimeField(times, 'lastEditedAt')
   if (Number.isNaN(editedMs)) return updatedMs
-  // For a note that nobody has edited, `lastEditedAt` falls back to `updatedAt` (app/models/note.rb).
+  // For a comment that was never edited, `lastEditedAt` just repeats `updatedAt` (app/models/note.rb in GitLab's source).
   const isUnedited = getField(times, 'lastEditedBy') === null && editedMs === getTimeField(times, 'updatedAt')
   if (isUnedited) return createdMs
-  // GraphQL gives whole seconds, and a review in the second of the edit may have come before it.
+  // GraphQL rounds the edit time down to whole seconds. Round it up instead, because a review within the same second may have
+  // come before the edit.
   const endOfSecondMs = editedMs - (editedMs % 1000) + 999
   return Math.min(endOfSecondMs, updatedMs)
 }
@@ -119,7 +121,8 @@ async function findMergeRequest(
   const requests = (await list(`repository/commits/${commit}/merge_requests`)).filter(
     ({ state, target_branch }) => target_branch === branch && (state === 'merged' || state === 'opened'),
   )
-  // A fast-forward creates no merge commit. If GitLab has rebased first, the request names the resulting commit nowhere.
+  // A fast-forward merge creates no merge commit. If GitLab rebased the branch first, no field of the merge request contains the
+  // resulting commit. So fall back to a merged request that has no merge commit.
   const request =
     requests.find(
       ({ merge_commit_sha, squash_commit_sha, sha }) =>
@@ -150,10 +153,11 @@ async function findMergeRequest(
     base: getStringField(headVersion, 'base_commit_sha'),
     reviews: filterObjects(getField(approvals, 'approved_by')).flatMap(approval => {
       const { user } = approval
-      // The note is written by a background job, so it may be missing still, or later than the approval.
+      // Prefer `approved_at`. GitLab posts its "approved" comment from a background job, so that comment can be late or missing.
       const atMs =
         getTimeField(approval, 'approved_at') || findLatestNoteMs(user, 'approved this merge request')
-      // A request for changes removes the approval only of an assigned reviewer (MergeRequests::UpdateReviewerStateService).
+      // Ignore the approval if the same user requested changes afterwards. GitLab removes such an approval itself only if the
+      // user is an assigned reviewer (MergeRequests::UpdateReviewerStateService in GitLab's source).
       if (findLatestNoteMs(user, 'requested changes') >= atMs) return []
       return { reviewer: readUser(user), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
     }),

@@ -5,16 +5,19 @@ import { stripIpv6Brackets } from '../../plan/ip.ts'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
-/** HTTP/2 would put all parallel transfers on one connection. To a registry, they would then all go to one member. */
+/** Disables HTTP/2, which would send all parallel transfers over one connection, and therefore to a single registry replica. */
 export const HTTP1_ONLY = { allowH2: false } as const
 
-/** @param ca the authority of the servers' certificates, instead of the public ones */
+/**
+ * Creates a `fetch` function that uses the HTTP proxy from the environment variables.
+ * @param ca a CA certificate to trust instead of the public CAs
+ */
 export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
   const getDispatcher = createDispatcherCacheByProxy(ca)
   return async (url, init) => {
     const proxy = findProxy(new URL(url), env)
     if (proxy === undefined && ca === undefined) return fetch(url, init)
-    // Use the undici package, because Node's built-in fetch takes a proxy and an authority only for the whole process.
+    // Use the undici package, because Node's built-in fetch cannot set a proxy or a CA certificate for a single request.
     const { undici, dispatcher } = await getDispatcher(proxy)
     const options = { ...init, dispatcher } as unknown as Parameters<typeof undici.fetch>[1]
     const response: unknown = await undici.fetch(url, options)
@@ -29,7 +32,10 @@ interface PlainRequest {
   readonly body?: Uint8Array | Readable
 }
 
-/** Creates a function that sends a request for a third of the processor time of `fetch`, and copies no body. It follows no redirect. */
+/**
+ * Creates a lightweight alternative to `fetch`. It needs a third of the CPU time per request, and does not copy the request
+ * body. Unlike `fetch`, it does not follow redirects.
+ */
 export function createProxyRequest(env: NodeJS.ProcessEnv, ca?: string) {
   const getDispatcher = createDispatcherCacheByProxy(ca)
   return async (url: string, init: PlainRequest) => {
@@ -43,13 +49,17 @@ export function createProxyRequest(env: NodeJS.ProcessEnv, ca?: string) {
   }
 }
 
-/** Creates a function that returns the connections through a proxy, or the direct ones. */
+/**
+ * Creates a function that returns the connection pool for a proxy URL, or the pool for direct connections if the URL is
+ * undefined. Each pool is created once and then reused.
+ */
 export function createDispatcherCacheByProxy(ca: string | undefined, lookup?: LookupFunction) {
   const agents = new Map<string | undefined, Dispatcher>()
   return async (proxy: string | undefined) => {
     const { default: undici } = await import('undici')
     const dispatcher = agents.getOrInsertComputed(proxy, () =>
-      // By default, undici tunnels only https. That suits the many proxies that allow CONNECT only to port 443.
+      // By default, undici opens a CONNECT tunnel through the proxy for https URLs but not for http URLs. We keep that default,
+      // because many proxies allow CONNECT only to port 443.
       proxy === undefined
         ? new undici.Agent({ connect: { ...HTTP1_ONLY, ca, ...(lookup && { lookup }) } })
         : new undici.ProxyAgent({ uri: proxy, requestTls: { ...HTTP1_ONLY, ...(ca && { ca }) } }),

@@ -1,4 +1,7 @@
-/** Sends the request of an `http` step from the controller. It verifies TLS, follows no redirect, and never repeats. */
+/**
+ * Sends the request of a playbook's `http` step from the machine that runs runbook. TLS certificates are verified, redirects
+ * are not followed, and the request is never retried.
+ */
 import { lookup } from 'node:dns'
 import type { LookupFunction } from 'node:net'
 import type { Dispatcher } from 'undici'
@@ -17,7 +20,10 @@ export function explainWhyUrlIsRefused(url: string): string | undefined {
   return isLinkLocalOrMetadata(stripIpv6Brackets(hostname)) ? describeRefusal(hostname) : undefined
 }
 
-/** Checks the very addresses that the connection uses, so a name cannot change its address after the check. */
+/**
+ * Wraps a DNS lookup so that it rejects link-local and cloud metadata addresses. The check runs inside the connection's own
+ * lookup, so a host name cannot resolve to one address for the check and to another for the connection.
+ */
 export function refuseLinkLocalNames(resolve: LookupFunction): LookupFunction {
   return (name, options, callback) =>
     resolve(name, options, (error, found, family) => {
@@ -41,7 +47,10 @@ export function createRequestSender(env: NodeJS.ProcessEnv): SendRequest {
   }
 }
 
-/** Only this low-level interface of undici tells whether the request has reached a connection. */
+/**
+ * Sends the request through undici's low-level `dispatch` API. We need to know whether a failed request may have reached the
+ * server, and no other undici API reports when the request gets a connection.
+ */
 function dispatch(dispatcher: Dispatcher, request: OpenRequest): Promise<RequestResult> {
   const { method, body = null, timeoutSeconds } = request
   const { origin, pathname, search } = new URL(request.url)
@@ -55,12 +64,13 @@ function dispatch(dispatcher: Dispatcher, request: OpenRequest): Promise<Request
   const fail = (error: Error): void => {
     if (failure) return
     failure = error
-    // With several addresses, the error has no message of its own.
+    // If the host has several IP addresses and all fail, the AggregateError has an empty message. Use the first inner error.
     const problem = error instanceof AggregateError ? errorMessage(error.errors[0]) : error.message
     resolve({ problem, wasSent: started !== undefined })
     started?.abort(error)
   }
-  // `reset` gives each request its own connection. On one that the server has just closed, a POST would be in doubt.
+  // `reset` gives each request a new connection. A reused connection may have just been closed by the server, and we could then
+  // not tell whether a POST had taken effect.
   const options = { origin, path: pathname + search, method, headers, body, reset: true }
   dispatcher.dispatch(
     { ...options, headersTimeout: 0, bodyTimeout: 0 },
