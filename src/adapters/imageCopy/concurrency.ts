@@ -7,7 +7,7 @@ export async function* mapAhead<T, Result>(
   const started: Promise<Result>[] = []
   for (const item of items) {
     const result = work(item)
-    // A failure is thrown in its turn, and must not count as unhandled before.
+    // This promise is awaited later, in order. Until then, keep Node from reporting its failure as an unhandled rejection.
     result.catch(() => undefined)
     started.push(result)
     const oldest = started.length >= concurrency ? started.shift() : undefined
@@ -16,7 +16,10 @@ export async function* mapAhead<T, Result>(
   for (const result of started) yield await result
 }
 
-/** The place of one task in a sequence. Tasks run at the same time, and wait only before the part whose order matters. */
+/**
+ * A task's place in a queue. The tasks run in parallel, but each task awaits `earlierTurnsEnded` before the part of its work
+ * that has to happen in order.
+ */
 export interface Turn {
   readonly earlierTurnsEnded: Promise<unknown>
   readonly end: () => void

@@ -36,13 +36,13 @@ export interface RegistryConnectionOptions {
   readonly clock: Clock
   readonly maxConnections: number
   readonly signal?: AbortSignal | undefined
-  /** Total time spent waiting between the retries of one request. */
+  /** Maximum total time to wait between the retries of one request. */
   readonly waitMs?: number | undefined
-  /** A further authority, in PEM form, for the servers to which the registry refers, such as its bucket. */
+  /** An extra CA certificate (PEM) to trust for servers that the registry redirects to, such as its storage bucket. */
   readonly storageCa?: string | undefined
   /** The file that NODE_EXTRA_CA_CERTS names. */
   readonly extraCaFile?: string | undefined
-  /** The URL of the migration's other registry, which must not get this registry's login. */
+  /** The URL of the other registry in a migration. We must never send this registry's credentials to that URL. */
   readonly otherUrl?: string | undefined
 }
 
@@ -150,14 +150,20 @@ async function createSender(
   }
 }
 
-/** Lists the authorities that Node.js trusts by default. It drops them from a TLS context that names any of its own. */
+/**
+ * Lists the CA certificates that Node.js trusts by default. Passing a custom `ca` to a TLS context replaces these defaults, so
+ * the caller has to add them back.
+ */
 async function listDefaultAuthorities(extraCaFile: string | undefined): Promise<readonly string[]> {
-  // Node.js has already warned of a file that cannot be read.
+  // Ignore read errors, because Node.js has already printed a warning if the NODE_EXTRA_CA_CERTS file is unreadable.
   const extra = extraCaFile ? await readFile(extraCaFile, 'utf8').catch(() => undefined) : undefined
   return [...rootCertificates, ...(extra === undefined ? [] : [extra])]
 }
 
-/** Names the server of a request. That is the registry, or one to which it has referred, such as its bucket or token service. */
+/**
+ * Describes the server that a request went to, for error messages. It is either the registry itself or a server that the
+ * registry sent us to, such as its storage bucket or token service.
+ */
 export function describeServer(asked: URL, registryUrl: string): string {
   const { host } = new URL(registryUrl)
   return asked.host === host ? host : `${asked.host}, to which ${host} refers its clients,`
@@ -210,7 +216,10 @@ function createRoundRobinConnector(
   }
 }
 
-/** @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy */
+/**
+ * Creates the error for a request that got no response.
+ * @param isGeneral false if other requests may still succeed, for example because this upload was too large for a proxy
+ */
 function noResponseError(
   { url, members }: OpenImageRegistry,
   asked: URL,

@@ -6,19 +6,22 @@ import { buildReferrersIndex, parseReferrersIndex, type Referrer, subtractReferr
 import { requireStoredImage } from './storageProof.ts'
 
 /**
- * The result for one image of the source.
- * - `same`: both registries have it; `recorded`: they had at an earlier command, and the target was not asked again
- * - `copied`: it was copied, or would be in a dry run
- * - `dropped`: the old registry has deleted it since it was copied, so it does not go back
- * - `kept`: the target has a later push under the tag; a `SkippedImage`: the tag's last push is unknown
+ * The result of copying one image.
+ * - `same`: both registries already have the image.
+ * - `recorded`: an earlier command saw the image in both registries, so the target registry was not checked again.
+ * - `copied`: the image was copied, or would have been copied if this were not a dry run.
+ * - `dropped`: the image was deleted from the old registry after the migration, so it is not copied back.
+ * - `kept`: the target registry has a newer image under the same tag, so the tag was not overwritten.
+ * - a `SkippedImage`: the tag differs between the registries, and we cannot tell which image is newer.
  */
 export type Outcome = 'same' | 'recorded' | 'copied' | 'dropped' | 'kept' | SkippedImage
 
 /**
- * Compares one image and copies it if necessary. Lists and the ledger only ever show that there is nothing to do, as far as
- * `PullProof` confirms them; before anything is pushed, both registries are asked.
+ * Compares one image in the two registries, and copies it if necessary. The first attempt saves requests by using the
+ * registries' tag listings and our log of earlier copies (the ledger), as far as `PullProof` confirms them. That data can show
+ * that there is nothing to do, but it never triggers a push: before pushing, we query both registries for the image.
  * @param turn resolves when the image's manifest may be pushed
- * @returns null if the source no longer has the image
+ * @returns null if the source registry no longer has the image
  */
 export async function copyImage(
   repository: ListedRepository,
@@ -43,8 +46,8 @@ export async function copyImage(
   if (agreement === 'earlier') return { digest, outcome: 'recorded' }
   const knownDigest = agreement === undefined ? listedInTarget : digest
 
-  // `keepNewer` means that clients already push to the target registry. They may have created this tag after we listed the
-  // target's tags, so ask the target again.
+  // `keepNewer` means that clients already push to the target registry. A client may have created this tag after we listed the
+  // tags there, so query the target registry again.
   const mayBeUnlisted = !isTag(reference) || request.keepNewer === true || attempt === 'second'
   const mayExist =
     isListed ||
@@ -96,7 +99,10 @@ async function requireNameUsableInTarget(
     )
 }
 
-/** The image is pushed by digest, because an immutable tag takes no push. Returns false if the tag has to be pushed too. */
+/**
+ * Uploads an image again if the target registry lists it but cannot serve it. Pushes by digest, because a registry with
+ * immutable tags would reject a push to the existing tag. Returns false if the caller still has to push the tag.
+ */
 async function refillImageBehindExistingTag(
   names: RepositoryPair,
   reference: string,
@@ -122,14 +128,17 @@ async function requireServedPush(
 ): Promise<void> {
   const lostPart = await proof.findLostPart(names, digest)
   if (lostPart === undefined) return
-  // Distribution does not write a manifest again that its cache knows.
+  // CNCF Distribution skips writing a manifest that is in its cache, even if the storage has lost that manifest.
   throw new RegistryError(
     `${target.host} has accepted this image, but does not serve ${lostPart}; check its storage, and empty its cache of blobs (in Harbor, the registry's database in Redis)`,
     'then run the same command again',
   )
 }
 
-/** Returns false if a client has pushed the tag to the target registry while the layers were uploaded. */
+/**
+ * Pushes an image to the target registry. Returns false, without setting the tag, if a client pushed the same tag there while
+ * we were uploading the layers.
+ */
 async function pushImage(
   names: RepositoryPair,
   reference: string,
@@ -154,7 +163,8 @@ async function pushImage(
       'check whether another client pushes the same tag to the target registry',
     )
   ledger.confirmPush(names, reference, digest)
-  // The replaced image stays without a tag, and must not look like a client's push on the way back.
+  // The image that had this tag stays in the target registry, untagged. Record it as already synced, so that a later migration
+  // back to the old registry does not mistake it for an image that a client has pushed.
   if (targetDigest !== null) ledger.set(names, targetDigest, targetDigest)
   // Gitea deletes an image that loses its tag, although clients may pull it by digest.
   const isReplacedLost =
@@ -164,11 +174,15 @@ async function pushImage(
   return true
 }
 
-/** Returns undefined if the source's image is to replace the target's. */
+/**
+ * Handles a tag that points to different images in the two registries. Returns undefined if the caller should overwrite the tag
+ * in the target registry.
+ */
 async function settleDifferingTag(differing: DifferingTag, pass: CopyPass): Promise<Outcome | undefined> {
   const { names, tag, sourceDigest, targetDigest } = differing
   const { request, source, target, transfer, proof, ledger, isDryRun } = pass
-  // A referrers tag holds a list to which clients add, so the two lists are joined and no push is the last.
+  // A tag such as `sha256-<digest>` holds a list of an image's signatures and SBOMs ("referrers"). Clients append to that list,
+  // so merge the lists from both registries instead of letting the newer list win.
   const isReferrersTag = findDigestThatTagDescribes(tag) !== undefined && !tag.includes('.')
   const inSource = isReferrersTag && parseReferrersIndex(await source.manifest(names.source, sourceDigest))
   const inTarget = inSource && parseReferrersIndex(await target.manifest(names.target, targetDigest))
@@ -185,14 +199,17 @@ async function settleDifferingTag(differing: DifferingTag, pass: CopyPass): Prom
       { status: 409 },
     )
   if (isDryRun) return 'kept'
-  // The source's image is the older one. It comes along without the tag, for clients that pull by digest.
+  // The tag in the target registry is newer, so leave it. Copy the older image without a tag, for clients that pull by digest.
   ledger.set(names, tag, sourceDigest)
   if ((await target.getDigest(names.target, sourceDigest)) === null)
     await transfer.image(names, sourceDigest, sourceDigest)
   return 'kept'
 }
 
-/** Makes the index under the target's referrers tag list these referrers, besides those that it lists already. */
+/**
+ * Adds referrers (manifests such as signatures and SBOMs) to the list that the target registry stores under `tag`. Existing
+ * entries of the list are kept.
+ */
 export async function addToReferrersTag(
   names: RepositoryPair,
   tag: string,
@@ -212,7 +229,7 @@ export async function addToReferrersTag(
   if (missing.length === 0) return 'same'
   if (isDryRun) return 'copied'
   for (const { digest } of missing) await transfer.image(names, digest, digest)
-  // The list is read again, because a client may have added to it during the uploads.
+  // Read the list of referrers again, because a client may have added entries while we were uploading.
   const listed = await readIndex()
   await target.put(names.target, tag, buildReferrersIndex([...listed, ...subtractReferrers(missing, listed)]))
   if (subtractReferrers(referrers, await readIndex()).length === 0) return 'copied'

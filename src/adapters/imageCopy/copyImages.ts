@@ -10,7 +10,10 @@ const PARALLEL = 8
 /** One connection for each layer that is copied in parallel. */
 const CONNECTIONS_PER_IMAGE = 3
 
-/** @param waitMs maximum time that one request waits for an overloaded registry */
+/**
+ * Creates the function that copies images from one registry to another.
+ * @param waitMs maximum total time to wait between the retries of one request, for example if a registry is overloaded
+ */
 export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   return async (request, options = {}) => {
     const { parallel = PARALLEL, signal, extraCaFile } = options
@@ -26,8 +29,8 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
       if (request.last) await waitForMode('read-only', request.copy, source, toSource)
       return withRegistry(request.into, toTarget, async target => {
         requireClientsCanLogIn(target, request)
-        // A reverse migration copies images back to the old registry, which was read-only until a moment ago. Wait until it
-        // accepts pushes.
+        // A migration back copies images to the old registry, which was read-only until a moment ago. Wait until it accepts
+        // pushes.
         if (request.reverse && !options.look) await waitForMode('writable', request.into, target, toTarget)
         const ledger = openLedger(request, options.ledger)
         const pass = (): Promise<CopyResult> =>
@@ -46,7 +49,10 @@ export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   }
 }
 
-/** Clients follow the target to its token service. Under a new name, they must not be sent back to the source for it. */
+/**
+ * The target registry tells its clients where to get a login token. If the migration changes the registry's host name, that URL
+ * must not point at the old registry: clients would send their passwords there, and could not pull.
+ */
 function requireClientsCanLogIn(
   { host, foreignRealm, warnings }: Registry,
   { copy, changesName }: OpenImageCopy,

@@ -36,13 +36,22 @@ const REFUSALS = [400, 403, 409, 412, 413, 415, 422]
 interface Image {
   readonly repository: ListedRepository
   readonly reference: string
-  /** True if the image has no tag and the user did not name it. It may be gone, or be refused, without failing the copy. */
+  /**
+   * True for an untagged image that the user did not ask for. The overall copy succeeds even if this image is missing or
+   * rejected.
+   */
   readonly isExtra?: true
-  /** The image's place in the order of its repository's pushes. Retention rules in the target go by the order of arrival. */
+  /**
+   * Makes the images of a repository arrive in the order in which they were originally pushed. The target registry's retention
+   * rules use the arrival time to decide which images are the oldest.
+   */
   readonly turn?: Turn | undefined
 }
 
-/** Compares and copies all tags, and then the images without a tag that belong to them or that anything else names. */
+/**
+ * Compares all tags and copies the images that need it. Then copies the untagged images, such as signatures of the tagged
+ * images and images that are requested by digest.
+ */
 export async function copyAllImages(
   sides: Omit<CopyPass, 'transfer' | 'proof' | 'isDryRun' | 'maySendTestPush'>,
   options: CopyOptions & { readonly parallel: number },
@@ -51,7 +60,7 @@ export async function copyAllImages(
   const { source, target, request } = sides
   const { pairs, stranded: unlistable } = await selectRepositories(source, target, request)
   const repositories = new Map<string, ListedRepository>()
-  /** Images by digest, whose turn comes after the tags. */
+  /** Images to copy by digest, once all tags have been copied. */
   const queue: Image[] = []
   const queueSubject = (names: RepositoryPair, reference: string): void => {
     const repository = repositories.get(names.source)
@@ -71,7 +80,7 @@ export async function copyAllImages(
       bytes: transfer.sentBytes(),
     }),
   )
-  /** The outcome for each digest that has had its turn; undefined if it is not in the target. */
+  /** The result for each digest that has been processed. Undefined means that the image did not reach the target registry. */
   const outcomes = new Map<string, Promise<Outcome | undefined>>()
   const followed = new Set<string>()
   const formatKey = ({ repository, reference }: Image): string => `${repository.names.source}@${reference}`
@@ -83,7 +92,8 @@ export async function copyAllImages(
         throw new IncompleteImageError(`${source.host} lists this tag, but has no manifest for it`)
       if (result.outcome === 'dropped') return result.outcome
       const tagged = { repository: image.repository, reference: result.digest }
-      // An image whose tag is undecided stays where it is, because its arrival would look like proof of an order.
+      // If we cannot tell which registry has the newer image for this tag, do not copy the image by digest either. A later run
+      // would see both images in the target registry, and take that as proof that the tag there is newer.
       const isUndecided = typeof result.outcome === 'object'
       if (!isUndecided || !outcomes.has(formatKey(tagged)))
         outcomes.set(formatKey(tagged), Promise.resolve(isUndecided ? undefined : result.outcome))
@@ -125,7 +135,7 @@ export async function copyAllImages(
       for (const { digest } of referrers)
         results.push(await copyDigest({ repository, reference: digest, isExtra: true }))
       const arrived = referrers.filter((_, i) => results[i] !== undefined)
-      // In a dry run the repository may be missing, and then cannot say whether it has the API.
+      // In a dry run, the target repository may not exist yet, so we cannot test whether it supports the referrers API.
       if (arrived.length === 0 || (isDryRun && results.includes('copied'))) return undefined
       if ((await target.referrers(names.target, reference)) !== null) return undefined
       if (isTagExcludedFromCopy(names, tag, request)) return undefined
@@ -167,7 +177,7 @@ export async function copyAllImages(
       for (const tag of repository.targetOnlyTags.slice(0, MAX_LISTED_EXTRA_TAGS - targetOnlyTags.length))
         targetOnlyTags.push(`${names.target}:${tag}`)
       const takeTurn = isOrdered ? createFifoTurnQueue() : undefined
-      // Images that have lost their tags go first, so that no retention rule takes them for the newest.
+      // Push the untagged images first, so that the target registry's retention rules do not treat them as the newest images.
       for (const reference of isOrdered ? untagged : [])
         if (!asked.includes(reference)) yield { repository, reference, isExtra: true, turn: takeTurn?.() }
       for (const reference of tags) yield { repository, reference, turn: takeTurn?.() }
@@ -197,7 +207,10 @@ export async function copyAllImages(
   }
 }
 
-/** Keeps the referrers whose manifests name the subject. Harbor also lists cosign's tags, which clients find by their names. */
+/**
+ * Returns the referrers (such as signatures) whose manifest has the given `subject` digest. This removes the cosign signatures
+ * that Harbor also reports as referrers. Clients find cosign signatures by their tag names instead.
+ */
 async function filterBySubject(
   source: Registry,
   repository: string,
@@ -249,7 +262,7 @@ function createTally(
     const isIncomplete = error instanceof IncompleteImageError
     const isStranded = error instanceof StrandedImageError || (isExtra && hasStatus(error, ...REFUSALS))
     const oldName = formatImageNameUsedInFlags(repository.names, reference, selection)
-    // An image that a service uses is tried despite `--except`.
+    // We try to copy an image that a running service uses even if it matches `--except`, so excluded images can fail here too.
     const isExcepted = isStranded && matchesAny(selection.except, oldName)
     if (isStranded && !isExcepted) lists.stranded.push({ ...skipped, image: oldName })
     if (isExcepted || (isExtra && (isIncomplete || isStranded))) return void lists.left.push(skipped)
@@ -263,7 +276,7 @@ function createTally(
         { isGeneral: true },
       )
   }
-  /** Does the work for one image and counts its outcome or failure. Work without an outcome does not count. */
+  /** Runs `work` for one image, and adds the result or the error to the totals. A result of undefined is not counted. */
   const count = async (
     image: Image,
     work: () => Promise<Outcome | undefined>,

@@ -13,11 +13,11 @@ export class IncompleteImageError extends Error {
 }
 
 export interface Download {
-  /** The blob's bytes. Fails before its end if they do not have the digest. */
+  /** The blob's content. If the content does not match the digest, the stream throws instead of ending normally. */
   readonly body: AsyncIterable<Buffer>
   readonly bytes?: number
   readonly receivedBytes: () => number
-  /** Returns the error of the download itself, as opposed to one of its reader. */
+  /** Returns the error that ended the download, if any. Errors in the code that consumes `body` are not included. */
   readonly failure: () => Error | undefined
   readonly close: () => void
 }
@@ -74,7 +74,7 @@ export async function downloadBlob(
     return chunk
   }
   return {
-    // The reader gets only `next`, so that it cannot throw its own error into the download.
+    // Expose only `next`. With access to the generator's `throw`, the consumer could inject its own errors into the download.
     body: { [Symbol.asyncIterator]: () => ({ next: read }) },
     ...(Number.isInteger(bytes) && { bytes }),
     receivedBytes: () => received,

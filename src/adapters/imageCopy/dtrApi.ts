@@ -15,7 +15,10 @@ import {
   type VendorClient,
 } from './vendorApi.ts'
 
-/** @see https://github.com/goharbor/harbor/tree/main/src/pkg/reg/adapter/dtr for the lists of repositories and tags */
+/**
+ * Lists and creates repositories through DTR's own API.
+ * @see https://github.com/goharbor/harbor/tree/main/src/pkg/reg/adapter/dtr for how Harbor lists DTR's repositories and tags
+ */
 export function createDtrApi(client: VendorClient, path: string): RepositoryApi {
   const { request } = client
   const known = new Map<string, RepositorySettings>()
@@ -89,7 +92,7 @@ async function listCharts(
     },
   )
   if (text === undefined) return undefined
-  // The failsafe schema keeps a version such as 1.10 a string.
+  // YAML's failsafe schema reads every value as a string, so that version 1.10 does not become the number 1.1.
   const index = parseDocument(text, { schema: 'failsafe' })
   if (index.errors.length > 0) return /^entries:/m.test(text) ? undefined : []
   const entries = getProperty(index.toJS() as Json, 'entries')

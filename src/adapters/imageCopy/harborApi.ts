@@ -1,4 +1,7 @@
-/** @see https://github.com/goharbor/harbor/tree/v2.13.0/src/server/v2.0/handler for what each list shows to which login */
+/**
+ * Client for Harbor's management API. Harbor's source shows which results each list endpoint returns to which accounts:
+ * @see https://github.com/goharbor/harbor/tree/v2.13.0/src/server/v2.0/handler
+ */
 import { getProperty, parseJson } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import { findHarborNameProblem, getNamespace } from '../../products/repositoryNames.ts'
@@ -20,9 +23,9 @@ import {
 export const HARBOR_PAGE = 'page_size=100'
 
 /**
- * Lists repositories and creates projects through Harbor's own API. The standard registry API is not enough: Harbor lets
- * only administrators list its catalog, and accepts pushes only into an existing project. The lists are those that also take
- * an OIDC user's CLI secret; the others would treat that user as anonymous, and silently leave out private projects.
+ * Lists repositories and creates projects through Harbor's own API. The standard registry API is not enough: Harbor lets only
+ * administrators list its catalog, and accepts pushes only into an existing project. We use the list endpoints that accept an
+ * OIDC user's CLI secret. Harbor's other list endpoints would treat that user as anonymous, and silently omit private projects.
  */
 export function createHarborApi(client: VendorClient, hasToken: boolean): RepositoryApi {
   const { request } = client
@@ -33,7 +36,7 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
     const [project = '', ...rest] = repository.split('/')
     return `${HARBOR_API}/projects/${project}/repositories/${encodeURIComponent(encodeURIComponent(rest.join('/')))}/artifacts`
   }
-  /** Returns undefined if Harbor does not tell this login. */
+  /** Checks whether a project exists. Returns undefined if Harbor rejects our credentials for this query. */
   const hasProject = async (project: string): Promise<boolean | undefined> => {
     if (listedProjects.has(project) || existingProjects.has(project)) return true
     const status = await fetchProjectHttpStatus(request, project)
@@ -41,8 +44,9 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
     return status === 401 ? undefined : status === 200
   }
   /**
-   * Finds a project in the list, which needs no permission and shows every public project. Reading one project needs a
-   * permission that robots often lack. Returns null if the list omits the project, and undefined if there is no list.
+   * Looks up a project in Harbor's project list, which requires no permission and includes all public projects. Fetching the
+   * project directly would need a permission that robot accounts often lack. Returns null if the project is not in the list,
+   * and undefined if the list cannot be read.
    */
   const findProject = cacheByKey(async project => {
     const similar = await readOptionalList(client, `${HARBOR_API}/projects?name=${project}&${HARBOR_PAGE}`)
@@ -54,7 +58,7 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
       { ...client, request: withProjectsByName(request) },
       `${HARBOR_API}/projects/${project}/members?${HARBOR_PAGE}`,
     )
-    // The built-in administrator can pull everything anyway.
+    // Leave out Harbor's built-in `admin` account, which can pull every image whether or not it is a project member.
     return (members ?? []).map(member => readText(member, 'entity_name')).filter(name => name !== 'admin')
   })
   const listArtifacts = (repository: string, warning?: string) =>
@@ -83,7 +87,7 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
       await discardBody(
         request(VENDOR_API, { method: 'POST', at: `${HARBOR_API}/projects`, json }, [201, 409]),
       ).catch((error: unknown) => {
-        // The project may exist, and the push will tell.
+        // If we may neither look up nor create the project, it may still exist. Continue, and let the push fail if it is missing.
         if (exists === false || !hasStatus(error, 401, 403)) throw error
       })
     },
@@ -152,9 +156,10 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
 }
 
 /**
- * Lists a project's repositories. A robot without the permission 'List Repository' still finds them in the list of all
- * repositories, which is believed only if it has as many as the project counts.
- * @returns undefined if this login gets no complete list
+ * Lists the repositories of a Harbor project. A robot account without the permission 'List Repository' cannot do that directly,
+ * so we fall back to filtering Harbor's list of all repositories. That list may be incomplete, so we check the result against
+ * the project's `repo_count`.
+ * @returns undefined if our account cannot get a complete list
  */
 async function listProjectRepositories(
   request: CheckedRequest,
@@ -176,7 +181,10 @@ async function listProjectRepositories(
   return found.length >= Number(getProperty(project, 'repo_count')) ? found : undefined
 }
 
-/** Returns nothing for a rule that is disabled or started by hand. Harbor gives its own side of a rule the id 0. */
+/**
+ * Parses a Harbor replication rule. Returns an empty array if the rule is disabled or has a manual trigger. In a rule's source
+ * and destination, the registry id 0 means this Harbor itself.
+ */
 function parseActiveReplication(policy: Json): readonly Replication[] {
   const trigger = readText(getProperty(policy, 'trigger'), 'type')
   if (getProperty(policy, 'enabled') !== true || trigger === 'manual') return []
@@ -197,7 +205,10 @@ function fetchProjectHttpStatus(request: CheckedRequest, project: string): Promi
   return response.then(({ status }) => status, fallBackOnStatus([401], 401))
 }
 
-/** Harbor's lists answer a token that they do not take as if nobody had logged in, so another call has to tell. */
+/**
+ * Throws if Harbor's API rejects our token. The list endpoints do not report a bad token, but treat the caller as anonymous, so
+ * this check uses a different endpoint.
+ */
 export async function requireHarborApiLogin(request: CheckedRequest): Promise<void> {
   if ((await fetchProjectHttpStatus(request, 'library')) !== 401) return
   const message = "Harbor's API does not take this token, and would hide private projects"

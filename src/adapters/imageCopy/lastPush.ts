@@ -34,22 +34,24 @@ export interface CopyPass {
 type Side = 'source' | 'target'
 
 /**
- * Decides which registry has the tag's last push. It asks, in this order:
- * 1. the ledger: the registry that still has the recorded digest is behind;
- * 2. the registries, if the ledger lacks the tag;
- * 3. the user's `--prefer-old` and `--prefer-new`.
- * @returns the registry whose image counts, or the description of the conflict if nothing decides it
+ * Decides which registry has the newer image for a tag that differs between the two. Tries these in order:
+ * 1. Our log of earlier copies (the ledger). The registry whose tag still has the logged digest has the older image.
+ * 2. The images that each registry stores, if the tag is not in the ledger.
+ * 3. The flags `--prefer-old` and `--prefer-new`.
+ * @returns the registry with the newer image, or a description of the conflict if there is no answer
  */
 export async function findLastPush(differing: DifferingTag, pass: CopyPass): Promise<Side | SkippedImage> {
   const { names, tag, sourceDigest, targetDigest } = differing
   const { request, source, target } = pass
   const recorded = pass.ledger.get(names, tag, sourceDigest, targetDigest)
-  // An announced push that has arrived becomes the record, before the next one is announced.
+  // An interrupted copy may have completed a push that our log still shows as pending. Save the resulting digest now, because the
+  // next push would overwrite that log entry.
   if (recorded !== undefined) pass.ledger.set(names, tag, recorded)
   if (recorded === targetDigest) return 'source'
   if (recorded === sourceDigest) return 'target'
   const proven = recorded === undefined ? await findSideThatHasOverwrittenTag(differing, pass) : undefined
-  // The proof is recorded, because it is gone once the source's image has arrived under another tag.
+  // Save which registry is newer. We inferred that from the images that each registry stores, and that evidence disappears once
+  // we copy the source's image under some other tag.
   if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
   if (proven !== undefined) return proven
 
@@ -71,15 +73,16 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
 }
 
 /**
- * Looks for a registry that has both images, while the other has only ever had its own: the former has moved on from the
- * image that they shared. A missing image alone proves nothing, because registries such as Gitea delete a replaced image.
+ * Works out which registry has overwritten a tag. If one registry stores both images and the other registry has only ever
+ * stored one, then the registry with both images must have overwritten the tag. We also have to rule out that the missing image
+ * was deleted, because registries such as Gitea delete an image when its tag is overwritten.
  */
 async function findSideThatHasOverwrittenTag(
   { names, sourceDigest, targetDigest }: DifferingTag,
   { request, source, target, transfer }: CopyPass,
 ): Promise<Side | undefined> {
   const sourceHasBoth = (await source.getDigest(names.source, targetDigest)) !== null
-  // The same pass may just have brought the source's image under another tag.
+  // Ignore an image that we have just copied to the target registry ourselves, under another tag.
   const targetHasBoth =
     (await target.getDigest(names.target, sourceDigest)) !== null && !transfer.hasAdded(names, sourceDigest)
   if (sourceHasBoth && !targetHasBoth && !mayPushHaveDeletedImageInTarget(request)) return 'source'
@@ -87,21 +90,22 @@ async function findSideThatHasOverwrittenTag(
   return undefined
 }
 
-/** A push to DTR or the open registry deletes nothing. */
+/** Some registries delete the old image when a client overwrites a tag. DTR and CNCF Distribution never do that on a push. */
 function mayPushHaveDeletedImageInTarget({ keepNewer, into: target }: OpenImageCopy): boolean {
   const doClientsPushToTarget = keepNewer === true
   return doClientsPushToTarget && !isManagedByRunbook(target)
 }
 
-/** Only the open registry is known never to delete an image that has lost its tag. */
+/** CNCF Distribution is the only registry that we know never deletes an image whose tag was overwritten. */
 function isKnownToKeepUntaggedImages(registry: OpenImageRegistry): boolean {
   const hasVendorApi = registry.repositories !== undefined
   return isManagedByRunbook(registry) && !hasVendorApi
 }
 
 /**
- * True on the way back for an image that the old registry lacks, but had when the two last agreed. Somebody has deleted it
- * there, or a tag limit has, which would delete a newer tag to make room for it. An image that is asked for by name returns.
+ * Returns true if a migration back to the old registry should skip an image, because the image was deleted from the old
+ * registry after the two were last in sync. Either a person deleted it, or the repository's tag limit did. With a tag limit,
+ * copying the image back would evict a newer tag. Images that the user requests by name are still copied.
  */
 export async function shouldStayDeletedInOldRegistry(
   repository: ListedRepository,
@@ -119,7 +123,8 @@ export async function shouldStayDeletedInOldRegistry(
   const isInUse = imagesInUse.includes(`${names.source}@${reference}`)
   const isDigestRequestedBack = listNamedDigests(names, request).includes(reference)
   if (isInUse || isDigestRequestedBack) return false
-  // Wildcards are meant for conflicts. A named tag returns once, or a tag limit would keep the command copying for ever.
+  // Only an exact name in `--prefer-new` restores a deleted tag, since wildcards are meant for resolving conflicts. Restore the
+  // tag just once per command. Otherwise a tag limit could delete it again each time, and the command would never end.
   const isTagRequestedBack = tagsRequestedBack?.includes(
     formatImageNameUsedInFlags(names, reference, request),
   )
@@ -127,7 +132,10 @@ export async function shouldStayDeletedInOldRegistry(
   return !isTagRequestedBack || wasAlreadyCopiedBack
 }
 
-/** True if later pushes fill the target's tag limit already. That shows a pruned tag even if the ledger is in another folder. */
+/**
+ * True if the target repository's tag limit is already filled by tags newer than `tag`, so the limit must have deleted `tag`.
+ * This check works even without our log of earlier copies, which may be in another folder.
+ */
 async function wasPrunedByTagLimit(
   { names, inSource, inTarget }: ListedRepository,
   tag: string,
@@ -140,5 +148,5 @@ async function wasPrunedByTagLimit(
   return laterTags.length >= tagLimit
 }
 
-/** True for a registry of a playbook: DTR or the open registry. */
+/** True if a playbook manages the registry, which is then either DTR or CNCF Distribution. */
 export const isManagedByRunbook = ({ members }: OpenImageRegistry): boolean => members.length > 0

@@ -1,8 +1,8 @@
 /**
- * The ledger of two registries: for each tag, the digest that both had when they were last seen to agree. A later copy
- * compares each registry with that digest, and so knows which of them has moved the tag.
+ * The ledger is a log of the copies between two registries. For each tag, it stores the digest that the tag had when both
+ * registries were last in sync. If the tag differs later, comparing with that digest shows which registry has changed.
  *
- * The file has one JSON line for each change, and the last line of a tag counts. Copies in both directions share the file.
+ * The file has one JSON line per update, and the last line for a tag wins. Copies in both directions use the same file.
  */
 import { hash } from 'node:crypto'
 import { appendFileSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync } from 'node:fs'
@@ -13,30 +13,47 @@ import type { CopyOptions, OpenImageCopy } from '../../run/images.ts'
 import { ignoreOwnFolder } from '../terminal/gitignore.ts'
 
 export interface Ledger {
-  /** Returns the digest on which the registries last agreed. Their present digests show whether an announced push arrived. */
+  /**
+   * Returns the digest that a tag had when both registries were last in sync. If a push was logged as pending, the tag's
+   * current digests are used to tell whether that push succeeded.
+   */
   readonly get: (
     names: RepositoryPair,
     tag: string,
     sourceDigest?: string,
     targetDigest?: string,
   ) => string | undefined
-  /** Records a push to the target beforehand, so that it is not taken for a client's if the copy is killed. */
+  /**
+   * Logs a push as pending before it starts. If this process is killed, the next run can then tell our push from a client's
+   * push.
+   */
   readonly announce: (names: RepositoryPair, tag: string, digest: string) => void
-  /** @param isEqual true if both registries were just seen to have the digest; otherwise one of them has moved on from it */
+  /**
+   * Stores the digest that a tag had when both registries were last in sync.
+   * @param isEqual true if both registries still have this digest; omit it if the tag has since changed in one registry
+   */
   readonly set: (names: RepositoryPair, tag: string, digest: string, isEqual?: true) => void
-  /** Records that the target has accepted the image's manifest, so that both registries have the digest. */
+  /** Records that the target registry has accepted our push, so the tag now has this digest in both registries. */
   readonly confirmPush: (names: RepositoryPair, tag: string, digest: string) => void
-  /** True if a copy has pushed the tag's recorded image to the target. With a digest, it has to be that image. */
+  /**
+   * True if runbook itself pushed this tag to the target registry. If `digest` is given, the pushed image must have that
+   * digest.
+   */
   readonly hasPushed: (names: RepositoryPair, tag: string, digest?: string) => boolean
-  /** True if a pass of this command has seen both registries have this digest. */
+  /** True if the current command has already seen that the tag has this digest in both registries. */
   readonly isVerified: (names: RepositoryPair, tag: string, digest: string) => boolean
-  /** Says when both registries were seen to have this digest, if that spares asking the target again. */
+  /**
+   * Returns when we saw this digest in both registries: in the current command or in an earlier command. Returns undefined if
+   * the caller has to query the target registry.
+   */
   readonly findAgreement: (
     names: RepositoryPair,
     tag: string,
     digest: string,
   ) => 'this command' | 'earlier' | undefined
-  /** Says why the file could not be read or written, if so. The copy goes on with what the ledger has in memory. */
+  /**
+   * Returns an error message if the log file could not be read or written. The copy then continues with the entries in memory.
+   */
   readonly problem: () => string | undefined
   readonly close: () => void
 }
@@ -46,13 +63,13 @@ interface TagSyncState {
   readonly isEqual?: true | undefined
   /** An announced push, as 'HOST@DIGEST'. */
   readonly sent?: string | undefined
-  /** The host that has accepted a push of `digest`. */
+  /** The host name of the registry to which runbook pushed the image with `digest`. */
   readonly pushedTo?: string | undefined
 }
 
 const FORMAT = 'runbook.ledger/1'
 
-/** Opens the ledger of a copy's two registries. Without a place, the ledger lasts only as long as the copy. */
+/** Opens the log of earlier copies between two registries. If `place` is undefined, the log is kept in memory and not saved. */
 export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: CopyOptions['ledger']): Ledger {
   const [sourceHost, targetHost] = [new URL(copy.url).host, new URL(into.url).host]
   const id = hash('sha256', [sourceHost, targetHost].sort().join(' ')).slice(0, 16)
@@ -108,7 +125,7 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
     },
     isVerified: (names, tag, digest) => place?.verified?.get(formatKey(names, tag)) === digest,
     findAgreement(names, tag, digest) {
-      // Clients push to the target, so only the target can say what it has.
+      // Clients already push to the target registry, so our saved digests may be out of date.
       if (keepNewer) return undefined
       const tags = formatKey(names, tag)
       if (place?.verified?.get(tags) === digest) return 'this command'
@@ -129,7 +146,7 @@ function openToAppend(path: string): number {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
   ignoreOwnFolder(path)
   const file = openSync(path, 'a', 0o600)
-  // The first line break ends a line that a killed copy may have left unfinished.
+  // Start with a newline, in case an earlier process was killed in the middle of writing a line.
   const formatLine = JSON.stringify({ format: FORMAT })
   appendFileSync(file, `\n${formatLine}\n`)
   return file
@@ -144,7 +161,7 @@ function readLedger(path: string): Map<string, TagSyncState> {
   }
 }
 
-/** Returns nothing for a heading or an unfinished line. */
+/** Parses one line of the log of earlier copies. Returns an empty array for the format header and for a truncated line. */
 function parseLedgerLine(line: string): readonly (readonly [string, TagSyncState])[] {
   const json = parseJson(line)
   const readText = (name: string) => stringOrEmpty(getProperty(json, name)) || undefined

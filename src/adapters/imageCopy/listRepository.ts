@@ -11,33 +11,36 @@ import type { Registry } from './registry.ts'
 import { fallBackOnStatus } from './requests.ts'
 import type { Push } from './vendorApi.ts'
 
-/** A repository's tags, with the last pushes of those that the vendor's API has listed. */
+/** A repository's tags. `pushes` has the digest and push time of each tag for which the registry's own API reports them. */
 interface Listing {
   readonly tags: ReadonlySet<string>
   readonly pushes: ReadonlyMap<string, Push>
 }
 
-/** The lists of one repository in both registries. */
+/** The contents of one repository in the source registry and in the target registry. */
 export interface ListedRepository {
   readonly names: RepositoryPair
   readonly inSource: Listing
-  /** Undefined if the target has no such repository that can be read. */
+  /** Undefined if the repository is missing from the target registry, or if we cannot read it there. */
   readonly inTarget: Listing | undefined
   /**
-   * The tags to copy, in the order of their pushes. If that is unknown, new tags come last: their images would blur what the
-   * registries can tell about a tag that differs.
+   * The tags to copy, oldest push first. If the push times are unknown, tags that are new to the target registry come last. We
+   * resolve a conflicting tag by checking which images each registry stores, and copying new images first would distort that
+   * check.
    */
   readonly tags: readonly string[]
-  /** True if the source has told when its tags were pushed. */
+  /** True if the source registry reports push times, so that `tags` is sorted by push time. */
   readonly isOrdered: boolean
-  /** Maps a tag to another one that the target takes for the same. */
+  /** Maps a tag to another tag that differs only in case, such as `V1` and `v1`, if the target registry ignores case. */
   readonly collidingTags: ReadonlyMap<string, string>
   readonly targetOnlyTags: readonly string[]
-  /** The digests that the source lists without a tag. */
+  /** The digests of the untagged images in the source registry. */
   readonly untagged: readonly string[]
-  /** Charts, and whatever a list that cannot be read may hold. */
+  /** Content that we cannot copy: Helm charts, and wildcard entries for any content that the source registry refuses to list. */
   readonly stranded: readonly SkippedImage[]
-  /** The reason why the target cannot have this repository. */
+  /**
+   * An error message if this repository cannot be copied to the target registry, for example because its name is invalid there.
+   */
   readonly problem: string | undefined
   /** The reason why a push to the target would make private images public. */
   readonly exposure?: string | undefined
@@ -64,7 +67,7 @@ export async function listRepository(names: RepositoryPair, pass: CopyPass): Pro
   const sourceTags = new Set([...inSource.tags].map(fold))
   const tagged = new Set([...inSource.pushes.values()].map(({ digest }) => digest))
   const isOrdered = [...inSource.pushes.values()].some(({ atMs }) => !Number.isNaN(atMs))
-  // A tag without a time was pushed after the list was read, or is a signature, which Harbor does not list.
+  // Sort tags without a push time last. Such a tag is either newer than our listing, or a signature, which Harbor does not list.
   const getRank = (tag: string): number =>
     isOrdered ? inSource.pushes.get(tag)?.atMs || Number.MAX_SAFE_INTEGER : Number(!targetTags.has(tag))
   return {
@@ -87,7 +90,10 @@ async function listTags(registry: Registry, repository: string): Promise<Listing
   return { tags, pushes: pushes ?? NOTHING.pushes }
 }
 
-/** Lists what the source has beside its tags: the digests of all images, and what no copy can bring along. */
+/**
+ * Lists the digests of all images in the source repository, including untagged images. Also reports content that we cannot
+ * copy, such as Helm charts.
+ */
 async function listUntagged(
   names: RepositoryPair,
   { request, source }: CopyPass,
@@ -116,8 +122,9 @@ async function listUntagged(
 }
 
 /**
- * Lists the target's tags. Quay and others refuse to show a repository that does not exist, as they would one that is forbidden.
- * So before any image is pushed, the repository is created by starting an upload, and then has to be readable.
+ * Lists a repository's tags in the target registry. Quay and some other registries deny access to a missing repository, so we
+ * cannot tell "missing" from "forbidden". If access is denied, we create the repository by starting an upload, and then list
+ * the tags again. That second attempt has to succeed before any image is pushed.
  */
 async function listTargetTags(
   repository: string,
@@ -137,7 +144,7 @@ async function listTargetTags(
   return listTags(target, repository)
 }
 
-/** Spells the source's tags and the target's alike, where one of the registries ignores their case. */
+/** If one of the registries ignores the case of tags, adjusts the tag lists so that `V1` and `v1` count as the same tag. */
 function matchSpellings(
   names: RepositoryPair,
   tags: readonly string[],

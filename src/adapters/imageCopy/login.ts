@@ -10,14 +10,14 @@ import {
 import { askCredentialHelper } from './credentialHelper.ts'
 import type { RegistryResponse } from './response.ts'
 
-/** Marks a request to the management API of DTR or Harbor, which uses basic authentication instead of tokens. */
+/** Pass this instead of a token scope to call the management API of DTR or Harbor. These APIs use basic authentication. */
 export const VENDOR_API = 'own'
 export const HARBOR_API = '/api/v2.0'
 const HARBOR_SERVICE = 'harbor-registry'
 export const HARBOR_LOGIN_HELP =
   "Harbor's API takes no --token, and an OIDC user's CLI secret only for a few lists: give --username and --password of a robot account or a local user"
 
-/** The scope of requests that name no repository. */
+/** The token scope for requests that are not about a specific repository. */
 export const NO_SCOPE = ''
 export const formatPullScope = (repository: string): string => `repository:${repository}:pull`
 export const formatPushScope = (repository: string): string => `repository:${repository}:pull,push`
@@ -39,7 +39,9 @@ interface Token {
 export interface Challenge {
   readonly scheme: 'basic' | 'bearer'
   readonly realm: string
-  /** The realm that the registry has named, if `realm` is the same path at the registry's own address instead. */
+  /**
+   * The token URL that the registry originally sent. Set only if we replaced its host with the registry's own host in `realm`.
+   */
   readonly foreignRealm?: string
   readonly service: string
   /** Space-separated scopes such as 'repository:team/app:pull'. */
@@ -72,7 +74,9 @@ export interface AuthenticatedClient {
    * @param scope the scopes that the request's token needs, separated by spaces, or `VENDOR_API`
    */
   readonly call: (scope: string, request: RegistryRequest) => Promise<RegistryResponse>
-  /** The token service that the registry names to a client without a login, if any. */
+  /**
+   * Where to get a bearer token, according to the registry's response to an anonymous request. Undefined if it uses no tokens.
+   */
   readonly tokenService: Challenge | undefined
 }
 
@@ -90,7 +94,7 @@ export async function createTokenHandlingClient(
   let login = helper === undefined ? registry.login : await askCredentialHelper(helper, registryUrl.host)
   let renewal: Promise<Login> | undefined
   const tokens = new Map<string, Promise<Token>>()
-  // The first request has no login, because Gitea names its token service only then.
+  // Send the first request without credentials, because Gitea reveals the URL of its token service only to anonymous clients.
   const greeting = await connection.call({ method: 'GET', at: '/v2/' })
   await greeting.body.dump()
   let tokenService = findTokenService(greeting, registryUrl, otherUrl)
@@ -118,7 +122,7 @@ export async function createTokenHandlingClient(
     const reply = await send(scope, request)
     if (reply.status !== 401) return reply
     const body = await reply.body.text()
-    // Harbor answers a token that has expired with a Basic challenge, so the last known service is asked again.
+    // Harbor responds to an expired token with a Basic challenge, which has no token URL. Then reuse the previous token URL.
     const demand = findTokenService(reply, registryUrl, otherUrl)
     tokenService = demand ?? tokenService
     if (tokenService === undefined || scope === VENDOR_API || registry.token !== undefined)
@@ -155,8 +159,11 @@ export async function createTokenHandlingClient(
 }
 
 /**
- * Finds the token service that gets the login. Harbor 2.13 names its external URL, which may still lead to DTR, but gives out
- * tokens under each of its names. So Harbor is asked at its own address, as is a registry that names the other registry.
+ * Reads the URL for requesting a token from a 401 response. We send our credentials to that URL, so it must not lead to the
+ * other registry of the migration. In two cases, we therefore replace the URL's host with the registry's own host:
+ * - The URL names the other registry.
+ * - The registry is Harbor. Harbor 2.13 sends its configured external URL, which may still resolve to DTR, but it issues tokens
+ *   under any of its host names.
  * @see https://github.com/goharbor/harbor/blob/v2.13.5/src/server/middleware/v2auth/auth.go
  */
 function findTokenService(

@@ -24,7 +24,10 @@ export interface ManifestPart {
 export interface Parts {
   readonly manifests: readonly ManifestPart[]
   readonly blobs: readonly ManifestPart[]
-  /** The digest of the image that this manifest describes, for example as its signature. The registry need not have it. */
+  /**
+   * For a manifest that is attached to an image, such as a signature: the digest of that image, which the registry may not
+   * have.
+   */
   readonly subject?: string
 }
 

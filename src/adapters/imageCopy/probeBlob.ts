@@ -6,8 +6,9 @@ import type { Registry } from './registry.ts'
 import { discardBody } from './requests.ts'
 
 /**
- * Pushes a few random bytes as a blob, and lets `observe` find out who can see them. No other registry can have that blob, and
- * it reveals nothing. It is deleted afterwards, or else by the registry's garbage collection.
+ * Uploads a small random blob and calls `observe`, which can test where the blob is visible. Because the blob is random, no
+ * other registry can already have it, and it reveals nothing. Afterwards we try to delete the blob. If that fails, the
+ * registry's garbage collection removes it.
  */
 export async function withProbeBlob<T>(
   registry: Registry,

@@ -1,6 +1,7 @@
 /**
- * Proves that clients can pull an image from the target, by asking as they do. Lists prove nothing: Harbor and DTR answer them
- * from a database, which outlives the storage.
+ * Verifies that an image can really be pulled from the target registry, by making the same requests as a client. Finding the
+ * image in a listing is not enough: Harbor and DTR build listings from a database, which can still list images that the storage
+ * has lost.
  */
 import { getNamespace, type RepositoryPair } from '../../products/repositoryNames.ts'
 import type { CopyPass } from './lastPush.ts'
@@ -9,13 +10,21 @@ import { hasDigest, listManifestParts, type Manifest, type ManifestPart } from '
 import type { Registry } from './registry.ts'
 import { hasStatus } from './requests.ts'
 
-/** Time for retries before a server error counts as a lost layer. At worst, a layer is sent again needlessly. */
+/**
+ * How long to retry a server error before treating the layer as missing. A wrong guess just means that we upload the layer
+ * again.
+ */
 const LAYER_RETRY_MS = 2000
-/** A proxy answers 502 if the registry behind it breaks off the download of a lost layer. */
+/**
+ * Statuses that mean a layer is missing from storage. A proxy returns 502 if the registry aborts the download of such a layer.
+ */
 const LOST_LAYER_STATUSES = [403, 404, 416, 500, 502]
 
 export interface PullProof {
-  /** Names the first part of an image that the target does not serve, such as 'its layer sha256:…'. */
+  /**
+   * Describes the first manifest or layer of an image that cannot be pulled from the target registry, such as 'its layer
+   * sha256:…'. Returns undefined if the whole image can be pulled.
+   */
   readonly findLostPart: (
     names: RepositoryPair,
     digest: string,
@@ -23,8 +32,9 @@ export interface PullProof {
   ) => Promise<string | undefined>
   readonly servesLayer: (names: RepositoryPair, layer: ManifestPart) => Promise<boolean>
   /**
-   * True if the target serves an image that it lists. A switch proves each image once in a command. Its later passes, and
-   * plain copies, try one image of a repository, and prove the others only if that one is lost.
+   * True if an image that the target registry lists can really be pulled. Before clients switch to that registry, every image
+   * is fully checked once per command. Otherwise we check one sample image per repository, and check the other images only if
+   * the sample is broken.
    */
   readonly servesListedImage: (names: RepositoryPair, reference: string, digest: string) => Promise<boolean>
 }
@@ -35,7 +45,10 @@ export function createPullProof({
   target,
   ledger,
 }: Pick<CopyPass, 'request' | 'source' | 'target' | 'ledger'>): PullProof {
-  /** Answers by 'REPOSITORY@DIGEST'. A lost layer is asked for again, because it may have been uploaded since. */
+  /**
+   * Caches whether each layer can be pulled, by 'REPOSITORY@DIGEST'. Failures are not kept, since we may upload the layer
+   * later.
+   */
   const layerAnswers = new Map<string, Promise<boolean>>()
   const samples = new Map<string, Promise<boolean>>()
 
@@ -87,8 +100,9 @@ export function createPullProof({
 }
 
 /**
- * Downloads a layer's last byte, also from a bucket. HEAD would not do: Distribution answers it from its cache of blobs, which
- * Harbor keeps in Redis. For a lost layer it even sends the headers of a GET, and then no data.
+ * Tests whether a layer can be pulled by downloading its last byte, following any redirect to a storage bucket. A HEAD request
+ * is not enough, because CNCF Distribution answers it from a cache (Redis, in Harbor) without checking the storage. Even a GET
+ * of a missing layer can return successful headers, followed by no data.
  * @see https://github.com/distribution/distribution/blob/v2.8.3/registry/storage/blobserver.go
  */
 async function canReadLayer(
@@ -102,7 +116,7 @@ async function canReadLayer(
   const ask = (limit = {}) => registry.request(formatPullScope(repository), { ...call, ...limit }, [200, 206])
   try {
     const { body } = await ask({ waitMs: LAYER_RETRY_MS }).catch((error: unknown) => {
-      // A rate limit or a restart gets the usual time.
+      // Other errors, such as a rate limit or a registry restart, say nothing about the layer. Retry with the normal time limit.
       if (hasStatus(error, ...LOST_LAYER_STATUSES)) throw error
       return ask()
     })

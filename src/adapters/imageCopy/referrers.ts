@@ -9,7 +9,7 @@ import { formatPullScope } from './login.ts'
 import { computeManifestDigest, isDigest, type Manifest, OCI_INDEX, parseJsonObject } from './manifest.ts'
 import { type CheckedRequest, fetchAllPages } from './requests.ts'
 
-/** A referrer's descriptor. It has further members, which are passed on as they are. */
+/** The descriptor of a manifest that is attached to an image, such as a signature. Its other fields are copied unchanged. */
 export type Referrer = { readonly digest: string }
 
 /** Lists an image's referrers. Returns null if the repository has no referrers API. */
@@ -60,7 +60,10 @@ function parseReferrers(list: unknown): readonly Referrer[] | undefined {
 
 export const formatReferrersTag = (digest: string): string => digest.replace(/^(\w+):(\w{0,64}).*/, '$1-$2')
 
-/** Reads the index under a referrers tag. Returns undefined for anything else, such as an image for several platforms. */
+/**
+ * Parses the list of an image's signatures and SBOMs ("referrers"), which clients store as an OCI index. Returns undefined if
+ * the manifest is something else, such as a multi-platform image.
+ */
 export function parseReferrersIndex(manifest: Manifest | null): readonly Referrer[] | undefined {
   if (manifest?.type !== OCI_INDEX) return undefined
   const referrers = parseReferrers(parseJsonObject(manifest.bytes)?.['manifests'])

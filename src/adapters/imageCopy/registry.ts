@@ -41,23 +41,26 @@ import { PAGE_SIZE, type RepositoryApi } from './vendorApi.ts'
 export interface Registry extends UploadApi {
   readonly host: string
   readonly repositories: RepositoryApi
-  /** The token service under another name to which the registry sends its clients, and which runbook does not use. */
+  /** The token URL that the registry gives its clients, if that URL is on another host and runbook therefore avoids it. */
   readonly foreignRealm: string | undefined
   /** Lists a repository's tags. A repository that does not exist has none. */
   readonly tags: (repository: string) => Promise<ReadonlySet<string>>
   readonly referrers: ReferrersApi
   readonly getDigest: (repository: string, reference: string) => Promise<string | null>
   readonly manifest: (repository: string, digest: string) => Promise<Manifest | null>
-  /** Lists the images of an index for which `getDigest` was asked. Any other digest has none, and costs no request. */
+  /**
+   * Lists the child manifests of an image index. Call `getDigest` for the index first: any digest that `getDigest` has not seen
+   * to be an index gets an empty list, without a request.
+   */
   readonly children: (repository: string, digest: string) => Promise<readonly string[]>
   readonly put: (repository: string, reference: string, manifest: Manifest) => Promise<void>
   readonly hasBlob: (repository: string, digest: string) => Promise<boolean>
   readonly blob: (repository: string, digest: string) => Promise<Download | null>
   /** Sends an arbitrary request to the registry, for example to the management API of DTR or Harbor. */
   readonly request: CheckedRequest
-  /** Sends a request as a client without a login. */
+  /** Sends a request without credentials. */
   readonly requestAnonymously: CheckedRequest
-  /** The registry's warnings, and the lists that it has refused to give. */
+  /** Warnings for the user, such as `Warning` headers from the registry, or listings that the registry refused to return. */
   readonly warnings: Set<string>
   readonly close: () => Promise<void>
 }
@@ -80,7 +83,8 @@ async function openRegistry(
     const client = await createTokenHandlingClient(connection, config, options)
     foreignRealm = client.tokenService?.foreignRealm
     request = createStatusCheckingRequester(client, config.url, warn)
-    // Without a login there is nothing to check, and Quay gives tokens only for a repository.
+    // Test the credentials. If we have none and the registry uses tokens, skip the test, because Quay issues tokens only for a
+    // specific repository.
     if (client.tokenService === undefined || (config.login ?? config.token ?? config.helper) !== undefined)
       await discardBody(request(NO_SCOPE, { method: 'GET', at: '/v2/' }, [200]))
     repositories = await chooseRepositoryApi(config, connection, client.tokenService, { request, warn })
@@ -112,7 +116,7 @@ async function openRegistry(
     ...createUploadApi(request, config.url, chunkBytes),
     async hasBlob(repository, digest) {
       const call = { method: 'HEAD', at: `/v2/${repository}/blobs/${digest}` } as const
-      // The redirect is not followed, because an object store may have signed its URL for GET only.
+      // Count a redirect as success without following it. The object store's signed URL may be valid for GET but not for HEAD.
       const reply = await discardBody(request(formatPullScope(repository), call, [200, 302, 307, 403, 404]))
       return reply.status < 400
     },
@@ -153,8 +157,9 @@ export async function withRegistry<T>(
 }
 
 /**
- * Adapts a registry that images are copied to. Artifactory answers 403 for a manifest that it lacks. A tag then counts as
- * missing only if the list of tags agrees; an image without a tag overwrites nothing.
+ * Wraps the target registry so that status 403 for a manifest means "not found", which is how Artifactory responds. To avoid
+ * overwriting an existing tag, we confirm that the tag is also absent from the tag list. A digest needs no such check, because
+ * pushing by digest cannot overwrite anything.
  */
 export function withForbiddenImagesAsMissing(registry: Registry): Registry {
   return {
@@ -199,7 +204,7 @@ function createManifestApi(
       )
       if (reply.status === 404) return null
       if (reply.status === 412 && findBlockedDigest) return findBlockedDigest(repository, reference)
-      // The header may use another algorithm than the digest that was asked for.
+      // If the reference is already a digest, return it unchanged. The response header may use a different hash algorithm.
       const named = isTag(reference) ? reply.headers.get('docker-content-digest') : reference
       const digest = named ?? (await get(repository, reference))?.digest ?? null
       if (digest !== null && INDEX_TYPES.includes(readContentType(reply))) indexes.add(digest)

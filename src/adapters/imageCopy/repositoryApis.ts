@@ -7,7 +7,7 @@ import { type Challenge, HARBOR_API, NO_SCOPE } from './login.ts'
 import { type CheckedRequest, hasStatus, listEntries } from './requests.ts'
 import { PAGE_SIZE, type RepositoryApi, type VendorClient } from './vendorApi.ts'
 
-/** Chooses the API for listing and creating a registry's repositories: DTR's, Harbor's or the standard catalog API. */
+/** Chooses the API for listing and creating repositories: the API of DTR or Harbor, or else the standard catalog API. */
 export async function chooseRepositoryApi(
   { repositories, members, token }: OpenImageRegistry,
   connection: RegistryConnection,

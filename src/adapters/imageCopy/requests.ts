@@ -44,7 +44,10 @@ export function createStatusCheckingRequester(
   }
 }
 
-/** Only a blob, which its digest protects, may leave HTTPS. */
+/**
+ * Returns the URL to which a response redirects, or undefined if we should not follow it. A redirect from HTTPS to HTTP is
+ * allowed only for blob downloads, because their content is verified against the digest.
+ */
 function findRedirect(request: RegistryRequest, from: URL, reply: RegistryResponse): string | undefined {
   const isRead = request.method === 'GET' || request.method === 'HEAD'
   if (!isRead && hasStreamBody(request)) return undefined
@@ -81,7 +84,10 @@ interface Page {
   readonly body: Json | undefined
 }
 
-/** Stops if a page URL repeats. @param member the JSON key that holds the entries of a page */
+/**
+ * Yields each page of a paginated list. Stops if the server links to a page that we have already fetched.
+ * @param member the JSON key that holds the entries of a page
+ */
 export async function* fetchAllPages(
   get: (path: string) => Promise<RegistryResponse>,
   first: string,
@@ -97,7 +103,10 @@ export async function* fetchAllPages(
   }
 }
 
-/** Returns the path of a list's next page, from the `Link` header, the paging fields of DTR and UCP, or a full page. */
+/**
+ * Returns the path of the next page of a list. Uses the `Link` header, or else the custom paging fields of DTR and UCP. If the
+ * response has neither but the page is full, asks for the entries after the page's last entry.
+ */
 function getNextPagePath(
   { headers }: RegistryResponse,
   body: Json | undefined,
@@ -115,7 +124,7 @@ function getNextPagePath(
   const inBody = stringOrEmpty(getProperty(body, 'nextPageStart'))
   const entries = getProperty(body, member)
   const isFull = Array.isArray(entries) && String(entries.length) === url.searchParams.get('n')
-  // DTR passes /enzi/ on to UCP's accounts, which send the same header but take another parameter.
+  // DTR forwards /enzi/ requests to UCP's account service, which calls the paging parameter `start` instead of `pageStart`.
   if (inHeader !== '')
     url.searchParams.set(url.pathname.startsWith('/enzi/') ? 'start' : 'pageStart', inHeader)
   else if (inBody !== '') url.searchParams.set('start', inBody)
@@ -133,7 +142,8 @@ export async function* listEntries(
 ): AsyncIterable<Json> {
   const get = (at: string): Promise<RegistryResponse> =>
     request(scope, { method: 'GET', at }, [200]).catch((error: unknown) => {
-      // Distribution refuses a page size above its `catalog.maxentries`. Without a size it chooses one, and links the next page.
+      // CNCF Distribution rejects a page size (`n`) above its `catalog.maxentries` setting. Retry without a size, so that the
+      // registry picks its own size and sends a link to the next page.
       const url = new URL(at, PATH_BASE)
       if (!hasStatus(error, 400) || !url.searchParams.has('n')) throw error
       url.searchParams.delete('n')

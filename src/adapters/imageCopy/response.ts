@@ -1,6 +1,6 @@
 /**
- * Receives responses through undici's `dispatch`. Its `request` makes a stream of each body, and listens to a signal for each
- * request, which took a quarter of the processor time of a copy of small images.
+ * Sends requests through undici's low-level `dispatch` API. The simpler `undici.request` creates a stream and an abort listener
+ * for every request, which took a quarter of the CPU time when copying small images.
  */
 import type { Dispatcher } from 'undici'
 
@@ -12,7 +12,10 @@ export interface RegistryResponse {
   readonly body: ResponseBody
 }
 
-/** The connection pauses while so many bytes wait to be read. It is closed rather than read further for a discarded body. */
+/**
+ * The download pauses when this many bytes are buffered and unread. Also limits how much of an unwanted body we read before
+ * closing the connection instead.
+ */
 const MAX_WAITING_BYTES = 256 * 1024
 
 /** A body that is read once. If its connection breaks, the reader gets what has arrived, and then the error. */
@@ -80,7 +83,7 @@ export function dispatchRequest(
   return new Promise((resolve, reject) => {
     let body: ResponseBody | undefined
     dispatcher.dispatch(request, {
-      // undici recognizes this form of handler by this method.
+      // Do not remove this empty method: undici checks for it to detect which version of the handler interface we implement.
       onRequestStart: () => undefined,
       onResponseStart(controller, status, raw) {
         if (status < 200) return

@@ -21,8 +21,10 @@ const MAX_LISTED_PROBLEMS = 5
 const MAX_EXAMPLES = 3
 
 /**
- * @returns the repositories to copy, and the selected parts of the source that cannot be listed
- * @throws EmptySelectionError if clients are to be switched, and the login, the path or one `--only` pattern finds no image
+ * Finds the repositories that the user has selected for copying.
+ * @returns the repositories to copy, and the selected namespaces that the source registry refuses to list
+ * @throws EmptySelectionError before a switch of clients to the target registry, if the credentials, the URL's path or any
+ * `--only` pattern match no image
  */
 export async function selectRepositories(
   source: Registry,
@@ -49,7 +51,7 @@ export async function selectRepositories(
     const help = 'nothing was copied; change --map, or leave repositories out with --except'
     throw new RegistryError(problems.slice(0, MAX_LISTED_PROBLEMS).join('; '), help, { isGeneral: true })
   }
-  // `--except '*'` asks for no image at all, for example to return from a registry that has lost its images.
+  // With `--except '*'`, an empty selection is intended, for example to switch back from a registry that has lost its images.
   if (request.except.includes('*') || stranded.length > 0) return { pairs, stranded }
   try {
     if (exactNames === undefined) requireListedRepositories([...names], source, request)
@@ -61,7 +63,8 @@ export async function selectRepositories(
       )
     if (request.reverse) await requireKnownPathForCopyBack(pairs, target, request)
   } catch (error) {
-    // A digest cannot appear later, as the images of a pattern can.
+    // An empty selection is normally just a warning, because images that match a pattern may be pushed later. A missing digest
+    // cannot appear later, so it remains an error.
     const namesDigest = request.only?.some(pattern => pattern.includes('@')) === true
     if (request.isSwitch || namesDigest || !(error instanceof EmptySelectionError)) throw error
     source.warnings.add(`${error.reason}; ${error.help}`)
@@ -87,7 +90,10 @@ async function listMigratedNamespacesHiddenFromLogin(
   return hidden
 }
 
-/** Returns the path of the URL after `--from`, or of that after `--to` on the way back. The last renaming rule holds it. */
+/**
+ * Returns the path in the URL of the old registry (`--from`) or the new registry (`--to`), such as 'team' in
+ * 'example.com/team'. The path is read from the last repository renaming rule, where it is stored as 'team/*'.
+ */
 function findPathOfRegistryUrl({ map }: OpenImageCopy, registry: 'old' | 'new'): string | undefined {
   return /^(.+)\/\*$/.exec(map?.at(-1)?.split('=')[registry === 'old' ? 0 : 1] ?? '')?.[1]
 }
@@ -149,7 +155,10 @@ async function hasAnyImage(
   return false
 }
 
-/** On the way back, a mistyped path of `--from` would put all images where no client looks for them. */
+/**
+ * Before copying images back to the old registry, checks that the path in the `--from` URL exists there. With a mistyped path,
+ * all images would end up where no client looks for them.
+ */
 async function requireKnownPathForCopyBack(
   pairs: readonly RepositoryPair[],
   oldRegistry: Registry,
@@ -159,7 +168,8 @@ async function requireKnownPathForCopyBack(
   if (path === undefined) return
   const destinations = pairs.map(pair => pair.target).filter(name => matchesAny([`${path}/*`], name))
   if (await hasTagInAnyRepository(oldRegistry, destinations)) return
-  // With exact names the user has spelled the path a second time, and the registry may not list its repositories.
+  // If the user named each repository in full, they have typed the path twice, so a typo is unlikely. Skip the check, since the
+  // registry may not allow us to list its repositories.
   const hasUserNamedEachRepository = listExactNames(request) !== undefined
   if (hasUserNamedEachRepository) return
   const allRepositories: string[] = []

@@ -1,6 +1,7 @@
 /**
- * A cache, a mirror or a second name of the source answers every read as the source does, so equal digests do not prove that
- * the target stores an image. The proofs here still hold when the source is gone.
+ * Checks that the target registry really stores the images itself. Matching digests are not enough: the target could be a
+ * pull-through cache, a mirror or another DNS name of the source registry, and would then lose the images when the source is
+ * shut down.
  */
 import { getNamespace, type RepositoryPair } from '../../products/repositoryNames.ts'
 import { RegistryError } from '../../run/images.ts'
@@ -9,7 +10,10 @@ import type { ListedRepository } from './listRepository.ts'
 import { withProbeBlob } from './probeBlob.ts'
 import { hasStatus } from './requests.ts'
 
-/** Creates the function that says why the target's repository is no store of its own, if so. It probes a namespace once. */
+/**
+ * Creates a function that returns an error message if a target repository is just a cache, mirror or alias of the source. The
+ * test push that this may require is made once per namespace.
+ */
 export function createStorageCheck(
   pass: CopyPass,
 ): (repository: ListedRepository) => Promise<string | undefined> {
@@ -20,7 +24,8 @@ export function createStorageCheck(
     const { isProxyCache } = (await target.repositories.readSettings?.(names.target)) ?? {}
     if (isProxyCache === true)
       return `project ${namespace} of ${target.host} is a proxy cache, which shows the images of another registry and takes no pushes; choose another project with --to or --map`
-    // DTR is reached at its replicas' addresses. Harbor's API lists what it stores, but the source may be the same Harbor.
+    // Two cases need no test push. For DTR, we connect directly to its replicas. Harbor's API lists only images that Harbor
+    // stores itself, which is enough unless the source could be the same Harbor.
     const isOwnStore =
       target.repositories.vendor === 'DTR' ||
       (isProxyCache === false && (inTarget?.pushes.size ?? 0) > 0 && source.repositories.vendor !== 'Harbor')
@@ -32,7 +37,7 @@ export function createStorageCheck(
   }
 }
 
-/** Checks that the target takes a push, and that the push does not show in the source. */
+/** Pushes a test blob to the target registry. If the blob then appears in the source registry, both share the same storage. */
 async function probeStorage(
   names: RepositoryPair,
   { request, source, target }: CopyPass,
@@ -43,7 +48,7 @@ async function probeStorage(
     return `${source.host} shows at once what is pushed to ${target.host}, so both names lead to the same storage; check the URL, DNS and the storage of both`
   } catch (error) {
     if (!(error instanceof RegistryError) || error.status === undefined) throw error
-    // A mirror of Distribution answers UNSUPPORTED, and a proxy cache of Harbor names itself.
+    // These are the errors with which a CNCF Distribution mirror ("UNSUPPORTED") and a Harbor proxy cache reject a push.
     if (hasStatus(error, 403, 405) && /: UNSUPPORTED|proxy project/.test(error.message))
       return `${target.host} lists these images but takes no pushes, like a mirror, a proxy cache or another name of ${source.host} (${error.message}); choose a registry that stores images`
     const doubt = `runbook cannot tell whether ${target.host} stores its images or only mirrors them, because a test push failed (${error.message})`
@@ -54,9 +59,9 @@ async function probeStorage(
 }
 
 /**
- * Pushes the manifest of an image that the target shows, but that no copy on record has pushed there. A registry that takes
- * pushes and fetches the rest from the source, such as a virtual repository, then misses the layers. Harbor, Gitea and the
- * registries of playbooks have no such mode.
+ * Verifies that the target registry stores an image that it lists, but that runbook has not pushed there. Some registries
+ * accept pushes but fetch all other images from the source, as a virtual repository does. We push the image's manifest, which
+ * such a registry rejects because it lacks the layers. Harbor, Gitea and registries that runbook manages have no such mode.
  */
 export async function requireStoredImage(
   names: RepositoryPair,
@@ -70,7 +75,7 @@ export async function requireStoredImage(
   const manifest = await source.manifest(names.source, digest)
   if (manifest === null) return
   await target.put(names.target, digest, manifest).catch((error: unknown) => {
-    // 409 and 412 protect an image that the registry has.
+    // Status 409 or 412 means that the registry refuses to overwrite the image, so it does store the image.
     if (hasStatus(error, 409, 412)) return
     if (!hasStatus(error, 400, 404)) throw error
     throw new RegistryError(

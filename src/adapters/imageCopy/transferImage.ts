@@ -16,7 +16,7 @@ const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
 /** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
 const MAX_CACHED_LAYERS = 50_000
-/** A repository without tags hardly ever has a blob. A new one of up to this size is sent there without asking first. */
+/** A repository without tags hardly ever has blobs. So for blobs up to this size, we skip the existence check and just upload. */
 const MAX_UNASKED_BYTES = 32 * 1024
 const MAX_MANIFEST_DEPTH = 4
 const EMPTY_LAYER_ADVICE =
@@ -25,7 +25,7 @@ const EMPTY_LAYER_ADVICE =
 const BUILD_CACHE_ADVICE =
   'let the next build write it with --cache-to type=registry,image-manifest=true,oci-mediatypes=true'
 
-/** Thrown if clients can pull an image from the source, but the target can never have it as it is. */
+/** Thrown if an image can be pulled from the source registry, but can never be copied unchanged to the target registry. */
 export class StrandedImageError extends Error {
   override readonly name = 'StrandedImageError'
 }
@@ -33,7 +33,7 @@ export class StrandedImageError extends Error {
 export interface ImageTransfer {
   /**
    * Uploads the layers that the target registry lacks, then the image's manifest.
-   * @param mayPut called between the two; if it returns false, the manifest is not uploaded
+   * @param mayPut called after the layers are uploaded; if it returns false, the manifest is not uploaded
    */
   readonly image: (
     names: RepositoryPair,
@@ -41,14 +41,15 @@ export interface ImageTransfer {
     digest: string,
     mayPut?: () => Promise<boolean>,
   ) => Promise<boolean>
-  /** True if the target's repository lacked this manifest until this transfer. */
+  /** True if the current copy has added this manifest to the target repository, as opposed to finding it already there. */
   readonly hasAdded: (names: RepositoryPair, digest: string) => boolean
   readonly sentBytes: () => number
 }
 
 /**
- * @param onSubject gets the digest of each image that a copied manifest describes
- * @param wasEmpty tells whether the target's repository had no tags when it was listed, and gets none from clients
+ * Creates the object that uploads images to the target registry.
+ * @param onSubject called when a copied manifest, such as a signature, is attached to an image; receives that image's digest
+ * @param wasEmpty returns true if the target repository had no tags when we listed it, and no clients push to it
  */
 export function createImageTransfer(
   { request, source, target, proof }: Pick<CopyPass, 'request' | 'source' | 'target' | 'proof'>,
@@ -61,7 +62,7 @@ export function createImageTransfer(
   const layerLocations = new Map<string, Promise<string | undefined>>()
   const addedManifests = new Set<string>()
 
-  // A plain copy believes the target. Before a switch, the target has to serve what it claims to have.
+  // Normally we trust the target registry if it says that it has a blob. Before clients switch to it, we test a download too.
   const hasBlob = async (names: RepositoryPair, part: ManifestPart): Promise<boolean> =>
     (await target.hasBlob(names.target, part.digest)) && (!request.isSwitch || proof.servesLayer(names, part))
   const hasImage = async (names: RepositoryPair, digest: string): Promise<boolean> =>
@@ -73,9 +74,10 @@ export function createImageTransfer(
     const { digest, bytes = Infinity } = part
     const earlierTransfer = layerLocations.get(digest)
     const transfer = (async () => {
-      // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received it.
+      // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received the layer.
       const holder = await earlierTransfer
-      // Distribution rewrites a link in place, so linking a layer again can fail a manifest that is being pushed with it.
+      // Do not mount a layer that the repository already has. CNCF Distribution rewrites the layer's link file in place, which
+      // can make a concurrent push of a manifest with that layer fail.
       const isWorthAsking = holder !== undefined || bytes > MAX_UNASKED_BYTES || !wasEmpty(names)
       if (holder === repository || (isWorthAsking && (await hasBlob(names, part)))) return repository
       if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository
@@ -103,7 +105,7 @@ export function createImageTransfer(
         sentBytes += download.receivedBytes()
         return
       } catch (error) {
-        // An upload also fails if its download does, and only the download knows that.
+        // The upload streams from the download, so a download failure also surfaces here. Check which of the two really failed.
         const sourceError = download.failure()
         if (sourceError instanceof IncompleteImageError) throw sourceError
         if (attemptsLeft > 0 && (sourceError !== undefined || isRetryableUploadError(error))) continue
@@ -119,7 +121,10 @@ export function createImageTransfer(
       }
     }
   }
-  /** Copies the images of an index that are whole. Registries take the index itself only with all of its images. */
+  /**
+   * Copies the images of an index, such as a multi-platform image. If some images are broken, still copies the intact images,
+   * and then throws, because registries reject an index unless they have all of its images.
+   */
   const copyChildren = async (
     names: RepositoryPair,
     children: readonly ManifestPart[],
@@ -164,7 +169,8 @@ export function createImageTransfer(
       new StrandedImageError(
         `a build cache of buildx, in a form that ${target.host} does not take; ${BUILD_CACHE_ADVICE}`,
       )
-    // Harbor looks up each entry of an index as an image (src/controller/artifact/abstractor.go), so the upload is spared.
+    // Fail before uploading, because Harbor would reject a build cache anyway. It expects every entry of an index to be an image
+    // (src/controller/artifact/abstractor.go in Harbor's source).
     if (target.repositories.vendor === 'Harbor' && isBuildCache(manifest)) throw createCacheError()
     await prepare(names.target)
     const isFirstArrival = depth === 0 && wasEmpty(names) && !addedManifests.has(`${names.target}@${digest}`)

@@ -104,7 +104,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
           maxBodyBytes = Math.min(maxBodyBytes, Math.max(MIN_CHUNK_BYTES, Math.floor(sentBytes / 4)))
         else if (isChunked && hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) acceptsChunks = false
         else throw error
-        // An error without a status counts as temporary, so the caller repeats the upload, which then goes the other way.
+        // The caller retries errors that have no HTTP status. The retry then uses smaller chunks, or no chunks, as set above.
         throw new RegistryError(error.message, error.help)
       }
     },
@@ -139,7 +139,7 @@ async function sendChunk(
       if (attemptsLeft === 0 || !(error instanceof RegistryError)) throw error
       const state = await discardBody(request(scope, { method: 'GET', at }, [204])).catch(() => undefined)
       const lastByte = Number(/-(\d+)$/.exec(state?.headers.get('range') ?? '')?.[1])
-      // The registry reports an upload without any data as the range '0-0'.
+      // The range '0-0' means that the registry has received no data yet, not one byte.
       start = lastByte === 0 ? 0 : lastByte + 1
       if (state === undefined || !(start >= offset && start <= end)) throw error
       session.location = resolveNextUploadUrl(state, at, url)

@@ -11,7 +11,7 @@ export interface RepositoryApi {
    * @param onUnlisted gets each namespace whose repositories this login may not list
    */
   readonly list: (onUnlisted?: (namespace: string) => void) => AsyncIterable<string>
-  /** True if a namespace may exist although `list` has not shown it to this login. */
+  /** True if a namespace may exist even though `list` did not return it, because our account is not allowed to see it. */
   readonly isNamespaceHiddenFromLogin?: (namespace: string) => Promise<boolean>
   /**
    * Returns false if the repository is known to be missing. Ask this before reading from a repository: DTR and Harbor answer
@@ -20,17 +20,19 @@ export interface RepositoryApi {
   readonly mayExist: (repository: string) => Promise<boolean>
   /** Creates what the registry requires before the first push, such as a repository or project, with private visibility. */
   readonly prepare: (repository: string) => Promise<void>
-  /** Reads the settings that a repository has or would get. */
+  /** Reads a repository's settings. If the repository does not exist yet, returns the settings that it would be created with. */
   readonly readSettings?: (repository: string) => Promise<RepositorySettings>
-  /** Lists the accounts and groups that could pull a new repository, as far as this login is told. */
+  /** Lists the accounts and groups that could pull from a new repository. Omits any that our account is not allowed to see. */
   readonly listReaders?: (repository: string) => Promise<readonly string[]>
-  /** Warns if this login could not list what is pushed to a repository, as the way back has to. */
+  /** Warns if our account may not list a repository's images. `runbook migrate back` would need that permission later. */
   readonly warnIfUnlistable?: (repository: string) => Promise<void>
-  /** Lists the rules by which the registry copies images without being asked, as far as this login is told. */
+  /** Lists the registry's automatic replication rules. Omits any that our account is not allowed to see. */
   readonly listReplications?: () => Promise<readonly Replication[]>
-  /** Lists the last push of each of a repository's tags, a page at a time. A tag that the result lacks has to be asked for. */
+  /**
+   * Lists the digest and push time of a repository's tags in bulk. Some tags may be missing, and must be queried individually.
+   */
   readonly listPushes?: (repository: string) => Promise<ReadonlyMap<string, Push>>
-  /** Lists the digests of a repository's images, including those without a tag. Undefined if this login may not. */
+  /** Lists the digests of a repository's images, including untagged images. Returns undefined if we lack the permission. */
   readonly listAllDigests?: (repository: string) => Promise<readonly string[] | undefined>
   /** Lists the file names of the Helm charts that are kept outside the registry API. Undefined if the list cannot be read. */
   readonly listCharts?: (repository: string) => Promise<readonly string[] | undefined>
@@ -40,7 +42,7 @@ export interface RepositoryApi {
   readonly findNameProblem?: (repository: string) => string | undefined
 }
 
-/** A setting is absent if the vendor's API does not tell it. */
+/** A repository's settings. A field is undefined if the registry's API does not report that setting. */
 export interface RepositorySettings {
   readonly isPublic?: boolean
   readonly isProxyCache?: boolean
@@ -57,7 +59,7 @@ export interface Push {
 export interface Replication {
   readonly name: string
   readonly direction: 'pull' | 'push'
-  /** The URL of the other registry. */
+  /** The URL of the remote registry that this replication rule pulls from or pushes to. */
   readonly url: string
 }
 
@@ -68,12 +70,13 @@ export interface VendorClient {
 
 export const PAGE_SIZE = 500
 
-/** An error has the status 200 if the answer is no list. */
+/** Error statuses that mean the registry lacks an endpoint. 200 is included for a successful response that is not a JSON list. */
 const UNSUPPORTED_API_STATUSES = [200, 400, 404, 405]
 
 /**
- * Reads a list of a vendor's API. A list that this version lacks is empty, and gives the warning.
- * @returns undefined if this login may not read the list
+ * Reads a list from the management API of DTR or Harbor. If the registry's version lacks the endpoint, reports `warning` and
+ * returns an empty list.
+ * @returns undefined if our account may not read the list
  */
 export async function readOptionalList(
   { request, warn }: VendorClient,

@@ -1,4 +1,4 @@
-/** Keeps a copy from showing an image to more people than the source does. */
+/** Checks that copying an image does not make it visible to more people than it is in the source registry. */
 import { joinFirstNames } from '../../plan/collections.ts'
 import { getRepositoryNameUsedInFlags, getNamespace, matchesAny } from '../../products/repositoryNames.ts'
 import type { OpenImageRegistry } from '../../run/images.ts'
@@ -17,8 +17,8 @@ const hasLogin = ({ login, token, helper }: OpenImageRegistry): boolean =>
   (login ?? token ?? helper) !== undefined
 
 /**
- * Says why nothing may be pushed to a repository, if it is private in the source and public in the target. Warns of a wider
- * audience that is no reason to refuse.
+ * Returns an error message if a repository is private in the source registry but public in the target registry. If the copy
+ * would merely expose the images to the other members of a project, adds a warning instead.
  */
 export async function checkVisibility(
   repository: ListedRepository,
@@ -45,7 +45,7 @@ export async function checkVisibility(
   return `${exposure}; make it private there, ${request.reverse ? '' : 'give it another name with --map, '}or add --allow-public ${oldName}`
 }
 
-/** Returns undefined if a client without a login gets 404: the repository is missing or hidden. */
+/** True if anonymous clients can read the repository. Undefined if they get 404, which means either missing or hidden. */
 async function isPublic(registry: Registry, repository: string): Promise<boolean | undefined> {
   const settings = await registry.repositories.readSettings?.(repository)
   return settings?.isPublic ?? canAnybodyRead(registry, repository, 'tags/list')
@@ -63,11 +63,11 @@ async function probeIfRepositoryIsPublic(
   repository: string,
   { target, isDryRun }: CopyPass,
 ): Promise<boolean> {
-  // The test push creates the repository, which a comparison must not do.
+  // The test pushes a blob, which would create the repository. A dry run must not do that.
   if (isDryRun) return false
   await target.repositories.prepare(repository)
   const isBlobPublic = (digest: string) => canAnybodyRead(target, repository, `blobs/${digest}`)
-  // The images' own pushes will be refused too, and are then named one by one.
+  // Ignore a refused test push. Pushing the real images will fail too, and those errors are reported for each image.
   const ifPushIsRefused = fallBackOnStatus([403, 404, 405], false)
   return (await withProbeBlob(target, repository, isBlobPublic).catch(ifPushIsRefused)) === true
 }
@@ -81,7 +81,7 @@ async function warnOfMembers(repository: string, { request, target }: CopyPass):
   )
 }
 
-/** Warns of the target's replication rules that pass images on, or that fetch them from the source again. */
+/** Warns if the target registry has replication rules that push images to another registry, or pull from the source registry. */
 export async function warnOfReplications({ source, target }: CopyPass): Promise<void> {
   for (const { name, direction, url } of (await target.repositories.listReplications?.()) ?? []) {
     const host = URL.canParse(url) ? new URL(url).host : url
