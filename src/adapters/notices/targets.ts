@@ -14,12 +14,15 @@ export interface Notice {
   readonly body: string
   readonly change?: string
   readonly schedule?: string
-  /** The id of the last run, or of the drill. */
+  /** The id of the command's last run, or the id of the drill (a failure recovery exercise). */
   readonly run?: string
   readonly code?: number
 }
 
-/** The targets of team.yml's `tell`, and of a playbook's `notify`. `server` and `webhook` are secret references. */
+/**
+ * Where to send notifications, as configured under `tell` in team.yml or under `notify` in a playbook. `server` and `webhook`
+ * are references to secrets, such as `env:NAME`.
+ */
 export interface TargetSettings {
   readonly mail?: { readonly from: string; readonly to: readonly string[]; readonly server?: string }
   readonly webhook?: string
@@ -29,19 +32,22 @@ export interface TargetSettings {
 /** Sends a notification by mail, webhook or command. Any error that it throws is free of secrets. */
 export type Send = (notice: Notice) => Promise<void>
 
-/** `cwd` is the folder of the file that names the targets. */
+/** `cwd` must be the folder of the playbook or team.yml that configures the notifications. */
 export type TargetIo = Pick<Io, 'cwd' | 'env' | 'err'>
-/** A notification that is ready to send, with control characters escaped. `text` is the complete message. */
+/** A notification that is ready to send, with control characters escaped. `text` combines the subject, body and link. */
 type Message = Notice & { readonly link?: string; readonly text: string }
 
 interface TargetOptions {
-  /** The file that names the targets, for messages. */
+  /** The name of the playbook or team.yml that configures the notifications, for error messages. */
   readonly file: string
   readonly link?: string | undefined
   readonly timeoutMs: number
 }
 
-/** Creates a sender for each target, and resolves their secrets. @throws CommandError if a secret is missing, or is no URL */
+/**
+ * Creates a send function for each configured notification channel (mail, webhook, command), and reads the secrets they need.
+ * @throws CommandError if a secret is missing or is not a URL
+ */
 export async function openTargets(
   { mail, webhook, command }: TargetSettings,
   { file, link, timeoutMs }: TargetOptions,
@@ -120,7 +126,10 @@ async function sendMail(
   }
 }
 
-/** Splits `root` and `Name <address>`. As text, nodemailer would refuse a local user, and a name with an at sign. */
+/**
+ * Converts a mail address such as `root` or `Name <address>` to nodemailer's object form. Given a plain string, nodemailer
+ * would reject a local user such as `root`, and a display name that contains '@'.
+ */
 function toMailbox(text: string): string | { name: string; address: string } {
   if (/^[\w.+-]+$/.test(text)) return { name: '', address: text }
   const [, name = '', address] = /^([^<>",]*)<([^<>\s]+)>$/.exec(text.trim()) ?? []

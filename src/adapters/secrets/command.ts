@@ -6,7 +6,7 @@ import { exits } from '../terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../terminal/interactive.ts'
 import type { SecretResult, SecretSources } from './sources.ts'
 
-/** Password managers that a playbook may call. Other programs are refused, since the playbook may be untrusted. */
+/** Password managers that a playbook may run to get a secret. Other programs are refused, since the playbook may be untrusted. */
 const PASSWORD_MANAGERS = ['age', 'bw', 'gopass', 'op', 'pass', 'secret-tool', 'security', 'sops', 'vault']
 /** Environment variable that allows more programs to supply secrets, separated by commas. A playbook cannot set it. */
 const EXTRA_COMMANDS_VARIABLE = 'RUNBOOK_SECRET_COMMANDS'
@@ -76,7 +76,10 @@ export function promptForSecret(question: string, env: NodeJS.ProcessEnv): Secre
   return status !== 0 || stdout === '' ? { error: 'no answer was typed' } : { value: stdout }
 }
 
-/** A backslash escapes only a blank, since a secret's name may have one, as in `CORP\admin`. */
+/**
+ * Splits a command line into words. Unlike in a shell, a backslash is kept unless it escapes a space, because the name of a
+ * secret may contain a backslash, as in `CORP\admin`.
+ */
 export function splitCommand(text: string): readonly string[] | undefined {
   const escapeBackslashes = (part: string) => (part.startsWith("'") ? part : part.replaceAll('\\', '\\\\'))
   return splitWords(text.replaceAll(/'[^']*'|"[^"]*"|\\(?! )/g, escapeBackslashes))

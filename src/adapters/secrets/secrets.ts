@@ -25,16 +25,16 @@ export function listSecretReferences(value: unknown): readonly string[] {
 
 const isTooShortByReference = new Map<string, boolean>()
 
-/** Lists the secrets in a value that have been read, and were too short to be masked. */
+/** Lists the secret references nested in `value` whose secrets are too short to mask in output. Ignores secrets not yet read. */
 export function listUnmaskedSecrets(value: unknown): readonly string[] {
   if (!isTooShortByReference.values().some(Boolean)) return []
   return listSecretReferences(value).filter(reference => isTooShortByReference.get(reference))
 }
 
 /**
- * Reads all secrets before the run starts and returns a lookup function. Throws with a list of the unreadable secrets.
- * Every secret that is read is masked from then on.
- * @param onDemandReferences secrets that may turn out to be needed. They are read, and missed, only when they are looked up
+ * Reads all secrets before the run starts and returns a lookup function. Throws with a list of the unreadable secrets. Every
+ * secret that is read is masked from then on.
+ * @param onDemandReferences secrets that the run may not need. Such a secret causes no error until it is looked up.
  */
 export async function fetchAndMaskSecrets(
   references: readonly string[],
@@ -119,7 +119,10 @@ export function readAndMaskSecrets(
   }
 }
 
-/** The problem of a SOPS file names that file, and is the same for all its secrets. */
+/**
+ * Formats the error for an unreadable secret. A SOPS error gets no prefix with the secret's reference, because the error
+ * already names the file and is the same for every secret in that file.
+ */
 function describeProblem(reference: string, error: string): string {
   return SOPS_REFERENCE.test(reference) ? error : `${reference}: ${error}`
 }
@@ -143,10 +146,13 @@ function readSecret(reference: string, { env, folder }: SecretSources): SecretRe
   return { error: 'a secret reference must be env:NAME, file:PATH, age:PATH, cmd:COMMAND or prompt:QUESTION' }
 }
 
-/** A secret reaches a host in an environment variable, of which Linux takes 128 KiB. */
+/** Secrets are passed to hosts in environment variables, and Linux limits each variable to 128 KiB. */
 const MAX_VALUE_BYTES = 127 * 1024
 
-/** Stacks pass certificates as secrets too, and git checks them out readable for all. */
+/**
+ * Matches a file with nothing but certificates, which is exempt from the permission check. Swarm stacks often pass certificates
+ * as secrets, and Git checks such files out world-readable.
+ */
 const ONLY_CERTIFICATES = /^\s*(-----BEGIN CERTIFICATE-----[A-Za-z\d+/=\s]+-----END CERTIFICATE-----\s*)+$/
 
 function readSecretFile(path: string, isExact: boolean): SecretResult {
@@ -177,5 +183,5 @@ function readSecretFile(path: string, isExact: boolean): SecretResult {
   }
 }
 
-/** Its message may quote what a password manager has printed. */
+/** Thrown if a secret cannot be read. The error message may contain the output of a password manager. */
 export class MissingSecret extends CommandError {}

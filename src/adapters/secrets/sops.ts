@@ -18,9 +18,15 @@ interface CachedFile {
   readonly content: Decrypted
 }
 
-/** The environment chooses the keys, so each has a cache of its own, by the files' paths. */
+/**
+ * Caches decrypted files by path. Each `env` object has its own cache, because environment variables select the decryption
+ * keys.
+ */
 const filesByEnvironment = new WeakMap<NodeJS.ProcessEnv, Map<string, CachedFile>>()
-/** A failure is kept long enough to answer for all secrets of a plan. A server tries again later. */
+/**
+ * How long to cache a decryption failure. It is long enough that `sops` does not run again for each secret in the same file,
+ * and short enough that a long-running server tries again later.
+ */
 const KEEP_FAILURE_MS = 5000
 
 export function readSecretSops(reference: string, sources: SecretSources): SecretResult {
@@ -53,7 +59,7 @@ function decryptOnce(file: string, sources: SecretSources): Decrypted {
 }
 
 function decrypt(path: string, bytes: Buffer, sources: SecretSources): Decrypted {
-  // The type is given, since `sops` takes a file with another extension, such as secrets.enc, for binary.
+  // Pass the input type explicitly, because `sops` treats a file with an unknown extension, such as secrets.enc, as binary.
   const type = bytes.toString('latin1', 0, 1) === '{' ? 'json' : 'yaml'
   const args = ['--decrypt', '--input-type', type, '--output-type', 'json', path]
   const result = runSecretProgram('sops', args, sources)
@@ -75,7 +81,7 @@ function decrypt(path: string, bytes: Buffer, sources: SecretSources): Decrypted
   }
 }
 
-/** A number may have more digits than JavaScript keeps. */
+/** A `JSON.parse` reviver that returns numbers as their original text, because converting a long number would lose digits. */
 function keepNumberAsText(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
   return typeof value === 'number' ? context?.source : value
 }
@@ -84,7 +90,9 @@ function keepNumberAsText(_key: string, value: unknown, context?: { readonly sou
 const COULD_NOT_RETRIEVE_KEY = 128
 const DAMAGED_FILE_CODES = [24, 25, 51, 52]
 
-/** The text of `sops` is not repeated for a damaged file, since it quotes values that are not encrypted. */
+/**
+ * Turns a failure of `sops` into advice. For a damaged file we omit the output of `sops`, because it quotes unencrypted values.
+ */
 function explainFailure(status: number | null, stderr: string): string {
   if (status !== null && DAMAGED_FILE_CODES.includes(status))
     return 'it is damaged, or was edited or merged without sops; restore it from version control, and change it with `sops edit`'
