@@ -58,7 +58,8 @@ export function createAgeCipher(
       const reader = createReader(bytes)
       try {
         const beginning = await reader.collect(MAGIC.length)
-        // A store keeps the backups from before its encryption. Their checksums still have to match.
+        // Backups made before encryption was turned on are in plain text, so pass them through. Their checksums still have to
+        // match.
         if (beginning.toString('latin1') !== MAGIC) {
           yield beginning
           while (!(await reader.isAtEnd())) yield* await reader.listPieces(CHUNK_BYTES)
@@ -84,7 +85,10 @@ export async function generateAgeIdentity(): Promise<string> {
   return (await import('age-encryption')).generateX25519Identity()
 }
 
-/** Creates the error for what the file contains. A failure to read it must not become one, or a sound set is noted as damaged. */
+/**
+ * Creates the error for a file whose content cannot be decrypted. Do not use it for I/O errors, or an intact backup would be
+ * recorded as damaged.
+ */
 function createDecryptionError(reason: string): StoreError {
   const isKeyWrong = reason.startsWith('no identity matched')
   return new (isKeyWrong ? StoreError : DamagedFileError)(
@@ -108,7 +112,8 @@ async function generateAgeHeaderAndKeyForStreaming(recipients: readonly string[]
   const parser = new Encrypter()
   for (const recipient of recipients) parser.addRecipient(recipient)
   const parsed = parser['recipients'] as readonly Recipient[]
-  // The library shows the file key only to recipients, and refuses one that adds no stanza. So one recipient stands for all.
+  // We need the file key, but the age library reveals it only to recipient objects, and rejects a recipient that adds no entry to
+  // the header. So we pass a single recipient that captures the key and delegates to all real recipients.
   let fileKey: Uint8Array | undefined
   const encrypter = new Encrypter()
   encrypter.addRecipient({
@@ -160,7 +165,10 @@ async function* encryptPayload(reader: ByteReader, key: KeyObject): Bytes {
   }
 }
 
-/** Passes a chunk on only after its tag has proved it. The nonce tells the last chunk, so a file that was cut short fails. */
+/**
+ * Decrypts the data in chunks, and yields each chunk only after verifying its authentication tag. The last chunk has a special
+ * nonce, so a truncated file fails verification.
+ */
 async function* decryptPayload(reader: ByteReader, key: KeyObject): Bytes {
   const buffer = Buffer.allocUnsafe(CHUNK_BYTES + TAG_BYTES)
   for (let index = 0, isLast = false; !isLast; index++) {

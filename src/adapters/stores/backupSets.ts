@@ -30,7 +30,7 @@ interface BackupPart {
 export interface BackupSummary extends ListedBackup {
   readonly parts: readonly BackupPart[]
   readonly bytes: number
-  /** The set's snapshots in a restic repository, by the names of their pointer files. */
+  /** The restic snapshots that belong to this backup. Each key is the name of the backup's file that refers to the snapshot. */
   readonly snapshots: { readonly [file: string]: Snapshot }
 }
 
@@ -38,10 +38,13 @@ const BACKUPS_READ_AT_ONCE = 16
 /** A restic repository may lie in the same place as the store. */
 const RESTIC_FOLDERS = ['data', 'index', 'keys', 'locks', 'snapshots']
 
-/** Lists the backup sets in a store, newest first, with their lineage. Sorts by creation time, because a set can have any name. */
+/**
+ * Lists the backups in a store, newest first. If a restore has replaced one cluster with another, the affected backups are
+ * annotated with that history. Sorts by creation time, because backups can have arbitrary names.
+ */
 export async function listBackupSummaries(store: Store): Promise<readonly BackupSummary[]> {
   const names = (await store.folders()).toReversed()
-  // The store has just answered, so its mount does not hang.
+  // Synchronous reads are safe here. We have just listed the folder, so we know that it is not on a hung mount.
   const mayBlock = true
   const reader: TextReader = { text: name => store.text(name, mayBlock), reportBadFile: store.reportBadFile }
   const summaries: BackupSummary[] = []
@@ -55,7 +58,7 @@ export async function listBackupSummaries(store: Store): Promise<readonly Backup
   return withLineage(newestFirst, await readTakeovers(withReadErrorsAsWarnings(reader)))
 }
 
-/** A set that the store does not give out is listed as unreadable, so that the others stay usable. */
+/** Reads one backup's summary. An unreadable backup is marked as such instead of throwing, so that other backups stay usable. */
 async function readListedBackup(store: Store, reader: TextReader, name: string): Promise<BackupSummary> {
   try {
     const summary = await readBackupSummary(reader, name)
@@ -82,7 +85,10 @@ const describeUnreadable = ({ message, help, isArchived }: UnreadableFileError) 
   isArchived,
 })
 
-/** @throws StoreError if the notes cannot be read. They must not be overwritten then. */
+/**
+ * Reads the file in the backup store that records which cluster has replaced which after a restore.
+ * @throws StoreError if the file cannot be read. The caller must not overwrite the file in that case.
+ */
 export async function readTakeovers(store: TextReader): Promise<readonly Takeover[]> {
   const note = await readStoredFile<{ takeovers: Takeover[] }>(store, 'takeovers', TAKEOVERS_FILE)
   return note?.takeovers ?? []
@@ -96,7 +102,7 @@ export async function writeTakeovers(store: Store, takeovers: readonly Takeover[
 export async function readBackupSummary(store: TextReader, name: string): Promise<BackupSummary> {
   const text = await store.text(`${name}/set.json`)
   const { content, problem } = parseStored<BackupSet>('backupSet', text ?? '')
-  // The backup's folder may have been renamed, so the folder name overrides the name in set.json.
+  // The backup's folder may have been renamed, so use the folder's name instead of the name in the metadata file (set.json).
   const backupSet = content && { ...content, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
   const missing: string[] = []
@@ -158,7 +164,10 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   }
 }
 
-/** Another user may have written a set's notes. A restore checks the files itself, and so can do without them. */
+/**
+ * Wraps a backup store so that a read error becomes a warning. Used for the files with a backup's earlier check results, which
+ * may belong to another user. A restore does not need those results, because it verifies the backup itself.
+ */
 export function withReadErrorsAsWarnings(store: TextReader): TextReader {
   const text = (name: string) =>
     store.text(name).catch((error: unknown) => {
@@ -169,7 +178,10 @@ export function withReadErrorsAsWarnings(store: TextReader): TextReader {
   return { text, reportBadFile: store.reportBadFile }
 }
 
-/** @throws StoreError if the note cannot be read. It must not be overwritten then. */
+/**
+ * Reads the results of a backup's test restores.
+ * @throws StoreError if the results file cannot be read. The caller must not overwrite the file in that case.
+ */
 export async function readTrials(store: TextReader, name: string): Promise<Trials> {
   const note = await readStoredFile<{ parts: Trials }>(store, 'trials', `${name}/${TRIALS_FILE}`)
   return note?.parts ?? {}

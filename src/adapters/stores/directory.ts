@@ -16,14 +16,14 @@ import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 import { ignoreStore } from '../terminal/gitignore.ts'
 
-/** Number of reads per turn of the event loop. The last is asynchronous, so that timers and signals can run. */
+/** When reads may be synchronous, one read in this many is still asynchronous, so that timers and signal handlers can run. */
 const READS_PER_TURN = 32
 const PIECE_BYTES = 1024 * 1024
 const PIECES_PER_SYNC = 64
-/** A sync shows no progress until it ends, so a watched upload leaves less to each. */
+/** Sync more often if the write has a stall timeout. A sync reports no progress until it ends, so each sync has to be short. */
 const WATCHED_PIECES_PER_SYNC = 4
 
-/** A file name may have 255 bytes, so a long one has no room for the ending of a temporary file. */
+/** Returns the base name for a temporary file. Long names are hashed, so that the suffix fits within the limit of 255 bytes. */
 function chooseTemporaryStem(path: string): string {
   const name = basename(path)
   return Buffer.byteLength(name) > 200 ? hash('sha256', name) : name
@@ -121,18 +121,18 @@ export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawS
   }
 }
 
-/** Returns the time at which a file's folder last got or lost a file. That can be read even if the folder cannot. */
+/** Returns the modification time of a file's parent folder, which is available even without permission to read that folder. */
 async function readFolderTime(path: string): Promise<string | undefined> {
   return (await stat(dirname(path)).catch(() => undefined))?.mtime.toISOString()
 }
 
-/** Writes a stream to a file. The disk works while the next bytes are being made, so that little is left for the last sync. */
+/** Writes a stream to a file. Writing and syncing overlap with reading the next data, so that the final sync has little to do. */
 async function writeBehind(file: FileHandle, bytes: Bytes, watcher: StoreWatcher | undefined): Promise<void> {
   const reader = createReader(bytes)
   const piecesPerSync = watcher ? WATCHED_PIECES_PER_SYNC : PIECES_PER_SYNC
   const write = async (pieces: readonly Uint8Array[]): Promise<void> => {
     const { bytesWritten } = await file.writev(pieces)
-    // A write stops short on a full disk, and only the next one says why.
+    // On a full disk, `writev` writes part of the data without an error. Write the rest, which then throws the real error.
     if (bytesWritten < countBytes(pieces)) await file.writeFile(Buffer.concat(pieces).subarray(bytesWritten))
     pieces.forEach(release)
   }
@@ -146,7 +146,7 @@ async function writeBehind(file: FileHandle, bytes: Bytes, watcher: StoreWatcher
         syncing = file.datasync().then(watcher?.onProgress)
       }
       writing = write(pieces)
-      // A failure is thrown when its promise is awaited, and must not count as unhandled until then.
+      // These promises are awaited later. Until then, keep Node from reporting their failures as unhandled rejections.
       void Promise.allSettled([writing, syncing])
     }
     await Promise.all([writing, syncing])

@@ -5,10 +5,10 @@ import type { HostName } from '../../plan/step.ts'
 import { type Bytes, StoreError } from '../../run/store.ts'
 import { openDirectoryStore } from './directory.ts'
 
-/** Saves a host's file as HOST/PATH in the download folder, whole or not at all. Returns its name, relative to `cwd`. */
+/** Atomically saves a file from a host as HOST/PATH in the download folder. Returns the saved file's path, relative to `cwd`. */
 export async function saveDownload(cwd: string, host: HostName, path: string, bytes: Bytes): Promise<string> {
   const name = `${host}${path}`
-  // Windows takes a backslash for a slash.
+  // Reject backslashes too, because Windows treats them as path separators.
   if (!isPlainFilePath(`/${name}`) || !isPlainFilePath(path) || /\\/.test(name))
     throw new StoreError(
       `'${name}' cannot be a name in ${DOWNLOADS_DIR}`,

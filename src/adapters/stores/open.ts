@@ -36,7 +36,7 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
     noteChange(`files were written or removed in the backup store (${formatBackupLocation(declared)})`)
   return {
     async put(name, bytes, expected) {
-      // A restore marks its backup before it asks for confirmation. That is no change to the operator.
+      // A restore marks its backup as in use before it prompts for confirmation. Do not report that to the user as a change.
       if (basename(name) !== IN_USE_FILE) noteWrite()
       const hash = createSha256()
       let size = 0
@@ -66,7 +66,10 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
   }
 }
 
-/** Replaces a bucket, or a folder outside of the sandbox, by a folder in it. Drops the encryption, whose key is not there. */
+/**
+ * Redirects a backup store into the sandbox folder, so that a simulation cannot touch real backups. Buckets and folders outside
+ * the sandbox become folders inside it. Encryption is turned off, because the sandbox does not have the real key.
+ */
 function moveIntoSandbox(store: StoreAddress, folder: string, sandbox: string): StoreAddress {
   if ('host' in store) return { host: store.host, path: store.path }
   const place = 's3' in store ? `/${store.s3.bucket}/${store.s3.prefix}` : resolve(folder, store.directory)

@@ -29,7 +29,10 @@ const MIB = 1024 * 1024
 const MAX_PARTS = 10_000
 const MIN_PART_BYTES = 8 * MIB
 const MAX_PART_BYTES = 5 * 1024 * MIB
-/** Number of parts that a file of the expected size fills. The others are left for a file that is much larger. */
+/**
+ * The part size is chosen so that a file of the expected size needs at most this many parts. The rest of S3's 10,000 parts are
+ * a reserve, in case the file is much larger than expected.
+ */
 const PLANNED_PARTS = 9000
 const PARTS_PER_DOUBLING = 25
 const MAX_GROWN_PART_BYTES = 4 * 1024 * MIB
@@ -39,9 +42,11 @@ const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
 const MAX_INTERRUPTIONS = 8
 
-/** S3 can return pages without a key while it passes deleted objects. So many in a row mean that a listing does not end. */
+/**
+ * S3 can return empty pages while it skips over deleted objects. After this many in a row, we assume that the listing is stuck.
+ */
 const MAX_PAGES_WITHOUT_NEW_KEY = 1000
-/** The codes with which a store that works refuses a single object. */
+/** S3 error codes that mean one object cannot be read, although the bucket itself works. */
 const OBJECT_REFUSED = /^(InvalidObjectState|AccessDenied|KMS\..*)$/
 /** Storage classes whose objects may have to be restored before they can be read. */
 const ARCHIVE_CLASS = /GLACIER$|ARCHIVE/i
@@ -63,7 +68,8 @@ export function openS3Store(options: S3Options): RawStore {
   const listObjects = async (start: string): Promise<readonly ListedObject[]> =>
     (await Array.fromAsync(listPages(client, bucketUrl, bucket, prefix + start))).flat()
 
-  // MinIO lists the uploads of one key only. Keys without the right to list uploads leave them to a lifecycle rule.
+  // Aborts the unfinished multipart uploads of one object. We pass the full key, because MinIO lists the uploads of just one key
+  // at a time. If our credentials may not list uploads, a lifecycle rule of the bucket has to clean them up.
   const abortUploads = async (key: string): Promise<void> => {
     const url = `${bucketUrl}?uploads=&prefix=${encodeURIComponent(key)}`
     const uploads = listXmlContents((await client.ask({ method: 'GET', url })).text, 'Upload')
@@ -101,11 +107,12 @@ export function openS3Store(options: S3Options): RawStore {
       if (response.isTooLarge) throw createTooLargeError(`${name} in ${bucket}`, listed?.writtenAt)
       throw createRefusedObjectError(response, `${name} cannot be read from ${bucket}`, listed)
     },
-    // Folders are read from the keys, because with versioning MinIO goes on listing a folder whose objects are all deleted.
+    // Derive the folder names from the object keys. With versioning on, MinIO's own folder listing includes emptied folders.
     async folders() {
       const names = new Set<string>()
       const nameFolder = (key: string) => /^([^/]*)\//.exec(key.slice(prefix.length))?.[1]
-      // The rest of a page's last folder is skipped, however large it is: '0' is the character after the slash.
+      // Once we have seen a folder, skip its remaining objects by continuing the listing after 'FOLDER0'. That string sorts right
+      // after all keys that start with 'FOLDER/', because '0' follows '/' in ASCII.
       const skipped = new Set<string>()
       const skipFolder = (lastKey: string): string | undefined => {
         const name = nameFolder(lastKey)
@@ -117,7 +124,8 @@ export function openS3Store(options: S3Options): RawStore {
         for (const name of page.map(({ key }) => nameFolder(key))) if (name !== undefined) names.add(name)
       return [...names]
     },
-    // An archived object keeps its class when it is restored, so only a read tells.
+    // An object that was restored from an archive such as Glacier keeps its storage class. So read one byte to see if it is
+    // usable.
     async findArchivedFile(folder) {
       const objects = await listObjects(`${folder}/`)
       for (const listed of objects.filter(({ storageClass }) => ARCHIVE_CLASS.test(storageClass))) {
@@ -147,8 +155,8 @@ export function openS3Store(options: S3Options): RawStore {
 }
 
 /**
- * Yields the pages of the objects whose keys begin with `prefix`. A listing is complete, or it throws.
- * @param skipAfter gets the last key of a page, and may return a later one after which the listing goes on
+ * Lists the objects whose keys begin with `prefix`, page by page. Throws rather than ending with an incomplete list.
+ * @param skipAfter receives the last key of each page. It can return a later key to make the listing skip ahead to that key.
  */
 async function* listPages(
   { ask }: S3Client,
@@ -208,7 +216,7 @@ function createRefusedObjectError(response: S3Answer, failure: string, listed: L
 }
 
 interface LargeFile {
-  /** The bytes that were taken off `reader` already. The upload uses this list for each part in turn. */
+  /** The data that has already been read from `reader`. The upload reuses this array to collect each later part. */
   readonly start: Uint8Array[]
   readonly reader: ByteReader
   readonly expected: number | undefined
@@ -307,9 +315,9 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
 }
 
 /**
- * All parts have one size, as Cloudflare R2 requires:
- * https://developers.cloudflare.com/r2/objects/multipart-objects/
- * Only a file that outgrows `expected` gets growing parts, so that other stores still take 3 TiB more of it.
+ * Chooses the size of one part of a multipart upload. Normally all parts have the same size, as Cloudflare R2 requires. If the
+ * file turns out much larger than `expected`, the last parts grow, so that other S3 providers can accept another 3 TiB.
+ * @see https://developers.cloudflare.com/r2/objects/multipart-objects/
  */
 export function chooseMultipartUploadPartSize(index: number, expected = 0): number {
   const encryptedBytes = expected * GROWTH_BY_ENCRYPTION

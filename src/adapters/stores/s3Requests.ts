@@ -25,7 +25,7 @@ export interface S3Request {
   readonly headers?: { readonly [name: string]: string }
   readonly body?: readonly Uint8Array[] | string
   readonly limitMs?: number
-  /** The element without which an answer of status 200 was cut off. */
+  /** The XML element that a complete response contains. A response with status 200 that lacks this element was truncated. */
   readonly resultElement?: string
 }
 
@@ -42,9 +42,11 @@ export interface S3Answer {
 type StreamedAnswer = Pick<S3Answer, 'status' | 'headers'> & { readonly body: Bytes }
 
 const TIMEOUT_MS = 120_000
-/** Only `fetch` follows a redirect, and it makes three copies of the body. */
+/**
+ * Largest request body for which we follow a redirect. Following needs `fetch`, which makes three copies of the body in memory.
+ */
 const MAX_REDIRECTED_BYTES = 8 * 1024 * 1024
-/** A watched upload reports its progress in steps of this size. */
+/** An upload with a stall timeout reports progress each time it has sent this many bytes. */
 const WATCHED_PIECE_BYTES = 256 * 1024
 /** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
@@ -63,15 +65,16 @@ const TRANSIENT_ERROR =
 /** The codes with which Alibaba OSS, Tencent COS, Huawei OBS and Volcengine TOS refuse a bucket's name in the path. */
 const PATH_STYLE_REFUSED =
   /<Code>(SecondLevelDomainForbidden|PathStyleDomainForbidden|VirtualHostDomainRequired|InvalidPathAccess)<\/Code>/
-/** Stands for an answer of status 200 that was cut off. Amazon's own clients also count that as status 500. */
+/** Used in place of a response that has status 200 but is truncated. Amazon's own clients also treat that case as status 500. */
 const CUT_OFF_ANSWER = {
   status: 500,
   text: '<Error><Code>IncompleteAnswer</Code><Message>the store did not confirm the request</Message></Error>',
 }
 
 /**
- * Signs with Node's own HMAC. The library's calls of WebCrypto cost more than the rest of a small request.
- * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
+ * Computes request signatures with Node's HMAC. The signing library uses WebCrypto, which takes longer than all the other work
+ * for a small request.
+ * @see https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
  */
 class Signer extends AwsV4Signer {
   override async signature(): Promise<string> {
@@ -88,8 +91,9 @@ class Signer extends AwsV4Signer {
 }
 
 /**
- * Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError.
- * Their URLs begin with `ENDPOINT/BUCKET`, which most stores take. If the store refuses that, the bucket moves into the host name.
+ * Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. Callers pass
+ * path-style URLs (`ENDPOINT/BUCKET`), which most S3 providers accept. If the provider rejects that style, the client switches
+ * to `BUCKET.ENDPOINT`.
  */
 export function createS3Client({ env = {}, clock = createSteadyClock(), ca, watcher, ...access }: S3Access) {
   const fetch = createProxyFetch(env, ca)
@@ -181,7 +185,9 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, watc
       return isCutOff(request, answer) ? { ...answer, ...CUT_OFF_ANSWER } : answer
     })
   }
-  /** Sends a request, and once more with the bucket in the host name if the store asks for that. */
+  /**
+   * Sends a request. If the provider rejects the bucket name in the URL's path, retries with the bucket name in the host name.
+   */
   const inEitherStyle = async <Answer>(
     sendOnce: () => Promise<Answer>,
     readError: (answer: Answer) => string,
@@ -230,7 +236,7 @@ function isCutOff(
 
 const furthestSentBytes = new WeakMap<S3Request, number>()
 
-/** Yields a request's body. What an earlier attempt has sent already is no progress. */
+/** Yields a request body in small slices and reports progress. Bytes that a retry sends again do not count as progress. */
 function* reportProgress(request: S3Request, { onProgress }: StoreWatcher): Iterable<Uint8Array> {
   let sentBytes = 0
   for (const piece of listPieces(request.body))
@@ -244,7 +250,7 @@ function* reportProgress(request: S3Request, { onProgress }: StoreWatcher): Iter
     }
 }
 
-/** Each piece counts as progress, because S3 sends white space while it puts the parts of an upload together. */
+/** Reports progress for each chunk of a response. S3 sends whitespace while it is still completing a multipart upload. */
 async function* reportEachPiece(body: Bytes, { onProgress }: StoreWatcher): Bytes {
   for await (const piece of body) {
     onProgress()

@@ -10,7 +10,7 @@ export async function requireWorkingDecryptionKey(
   { recipients, identity }: NonNullable<StoreAddress['age']>,
   secret: (reference: string) => string,
 ): Promise<void> {
-  // A sandbox does not encrypt its backups.
+  // Backups in a sandbox (a folder with simulated hosts) are not encrypted, so there is no key to test.
   if (getSandbox() !== undefined) return
   const cipher = createAgeCipher(recipients, identity, secret)
   try {
@@ -18,7 +18,7 @@ export async function requireWorkingDecryptionKey(
     await buffer(cipher.decrypt(Readable.from([ciphertext])))
   } catch (error) {
     if (error instanceof CommandError || !(error instanceof Error)) throw error
-    // The library's message may quote the key.
+    // Do not include the age library's error message here, because it may contain the private key.
     if (recipients.length === 0)
       throw new CommandError(
         'refused',
