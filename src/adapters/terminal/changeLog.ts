@@ -5,19 +5,19 @@ import type { Host, HostName } from '../../plan/step.ts'
 import { CommandError } from './exit.ts'
 
 interface Advice {
-  /** The commands that continue the work. The default is the command that was typed. */
+  /** The commands to suggest for continuing after an interruption. Defaults to the command that the user typed. */
   readonly next?: readonly string[]
-  /** The command to give in place of those while hosts are still locked. */
+  /** The command to suggest instead of `next` if hosts are still locked. */
   readonly ifLocked?: string
 }
 
 interface ChangeLog {
   readonly typedCommand: string
   readonly changedHosts: Set<HostName>
-  /** Hosts on which only runbook's own files were written, such as the record of the last apply. */
+  /** Hosts on which runbook wrote its own bookkeeping files, such as the result of the last `runbook apply`. */
   readonly recordHosts: Set<HostName>
   readonly lockedHosts: Set<HostName>
-  /** Further changes, each as a sentence, by what they concern. */
+  /** Descriptions of other changes, keyed by the thing that was changed. */
   readonly sentences: Map<string, string>
   advice?: Advice
   stoppedBy?: NodeJS.Signals
@@ -26,15 +26,15 @@ interface ChangeLog {
 const OWN_FOLDER = '/var/lib/runbook/'
 const MAX_NAMED_HOSTS = 12
 
-/** Undefined unless this process runs a command that can change hosts. */
+/** The changes that the current command has made so far. Undefined for commands that cannot change hosts. */
 let log: ChangeLog | undefined
 
-/** Ends a command between two of its parts, or at a prompt. The command line interface adds what was changed. */
+/** Thrown if the user interrupts a command between two runs, or at a prompt. The CLI adds a list of the changes made so far. */
 export class Interrupted extends CommandError {}
 
 export const describeSignal = (signal: NodeJS.Signals): string => (signal === 'SIGINT' ? 'Ctrl-C' : signal)
 
-/** Starts the log, and returns a function that ends it. */
+/** Starts tracking the changes that the current command makes. Returns a function that stops the tracking. */
 export function openChangeLog(typedCommand: string): () => void {
   log = {
     typedCommand,
@@ -46,7 +46,10 @@ export function openChangeLog(typedCommand: string): () => void {
   return () => (log = undefined)
 }
 
-/** Notes a change before it is made. A later sentence about the same subject replaces the earlier one. */
+/**
+ * Records a change for the message that is shown if the command is interrupted. Call this before making the change. A later
+ * call with the same `subject` replaces the earlier sentence.
+ */
 export function noteChange(sentence: string, subject = sentence): void {
   log?.sentences.set(subject, sentence)
 }
@@ -55,17 +58,20 @@ export function noteChangedHost(host: HostName): void {
   log?.changedHosts.add(host)
 }
 
-/** Sets what to do next if the command is interrupted from now on. */
+/** Sets the commands to suggest to the user if the current command is interrupted later. */
 export function adviseIfInterrupted(advice: Advice): void {
   if (log) log.advice = advice
 }
 
-/** Notes a signal that a run handles itself. That run may still complete, so later parts of the command must know. */
+/**
+ * Remembers that a signal such as Ctrl-C arrived while a plan was running. That plan may still finish successfully, so without
+ * this flag the command would go on to its next plan.
+ */
 export function noteStopRequest(signal: NodeJS.Signals): void {
   if (log) log.stoppedBy = signal
 }
 
-/** @throws Interrupted if a signal arrived during an earlier run of this command */
+/** @throws Interrupted if a signal such as Ctrl-C arrived while this command was running an earlier plan */
 export function requireNoStopRequest(): void {
   const signal = log?.stoppedBy
   if (signal === undefined) return
@@ -73,7 +79,10 @@ export function requireNoStopRequest(): void {
   throw new Interrupted(exit, `stopped by ${describeSignal(signal)}`)
 }
 
-/** Opens a session that notes each change before sending it. A caller that changes a host through `stream` notes that itself. */
+/**
+ * Connects to a host, and tracks whether the session changes that host, for the message that is shown after an interruption.
+ * Changes made through `session.stream` are not tracked, so the caller has to record them.
+ */
 export function connectNotingChanges(connect: Connect, host: Host): Promise<Session> {
   const openLog = log
   return openLog
@@ -135,7 +144,7 @@ export function renderChanges(): string {
   return lines.map(line => `  ${line}\n`).join('')
 }
 
-/** Renders why the command ends, what it has changed, and what to do next. */
+/** Formats the message for an interrupted command: the reason, the changes made so far, and the command to run next. */
 export function renderInterruption(reason: string): string {
   if (!log) return `runbook: ${reason}\n`
   const { typedCommand, advice, lockedHosts } = log

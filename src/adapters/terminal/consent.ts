@@ -7,7 +7,10 @@ import type { Io } from './io.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import { renderChanges } from './changeLog.ts'
 
-/** An earlier plan of the same command, such as a stage of a repair, may have changed hosts. */
+/**
+ * Creates the error for a declined confirmation. It says "nothing more was changed" if the same command has already changed
+ * hosts with an earlier plan, as a repair in several stages can.
+ */
 export function createNotAgreedError(): CommandError {
   const nothing = renderChanges() === '' ? 'nothing' : 'nothing more'
   return new CommandError('unanswered', `not agreed to; ${nothing} was changed`)
@@ -43,8 +46,9 @@ export async function confirmPlan(report: PlanReport, io: Io, brief = false): Pr
 }
 
 /**
- * Throws unless the operator types the expected answer. If the plan is longer than the screen, repeats its summary first.
- * @param brief true if only the summary was shown
+ * Prompts for confirmation of a plan, and throws unless the user types the expected answer. If the plan is longer than the
+ * screen, prints its summary again before the prompt.
+ * @param brief true if the user was shown the summary instead of the full plan
  */
 export async function requireTypedPlanConfirmation(
   expected: string,
@@ -64,7 +68,7 @@ export async function requireTypedPlanConfirmation(
 }
 
 /**
- * Confirms a destructive plan by the cluster's name, which is typed at a prompt or given as `--yes-name`.
+ * Makes the user confirm a destructive plan by entering the cluster's name, either at a prompt or with `--yes-name`.
  * @param consequence the start of the prompt, which says what will be lost
  */
 export async function requireClusterName(

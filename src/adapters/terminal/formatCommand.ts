@@ -7,7 +7,10 @@ import { COMMANDS_WITH_SET_FLAG, getSetFlagAssignments } from './setValues.ts'
 export const formatFlagName = (option: string): string =>
   `${option.length === 1 ? '-' : '--'}${option.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
 
-/** Prints an advised command. A playbook is followed by the inventory and the `--set` values with which it was loaded. */
+/**
+ * Formats a runbook command to suggest to the user. If the command names a playbook, adds the `-i` and `--set` flags that the
+ * playbook was loaded with.
+ */
 export function formatCommand(command: AdvisedCommand): string {
   const { verb, subject, file, omitsSet = false, flags = {} } = command
   const ofOtherEnvironment = file && findPlaybookOfInventory(file)
@@ -28,7 +31,7 @@ export function formatCommand(command: AdvisedCommand): string {
   return words.join(' ')
 }
 
-/** Completes the commands of a help text that was written without the playbook's path, such as `runbook apply FILE`. */
+/** Replaces the placeholder FILE in suggested commands, such as `runbook apply FILE`, with the playbook's path. */
 export function insertPlaybookPath(help: string, file: string): string {
   return help.replaceAll(/\brunbook (\S+(?: \S+){0,2}?) FILE\b/g, (_, verb: string) =>
     formatCommand({ verb, file }),

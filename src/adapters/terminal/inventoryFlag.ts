@@ -1,38 +1,42 @@
 /**
- * Remembers the inventory with which a command uses each playbook, for loading the playbook again and for suggested commands.
- * It comes from `-i`, a saved plan, a stored run or a drill.
+ * Remembers which inventory file (the hosts and variables of one environment) each playbook was loaded with. We need that to
+ * reload the playbook, and to add `-i` to the commands that we suggest. The inventory's path comes from the `-i` flag, a saved
+ * plan, a stored run or a drill file.
  */
 import { dirname, join, relative, resolve } from 'node:path'
 
 interface Choice {
-  /** The playbook's path as typed on the command line. */
+  /** The playbook's path as the user typed it on the command line. */
   readonly typedPath: string
-  /** The inventory's path, relative to the playbook's folder. Plans and runs store it in this form. */
+  /** The inventory file's path, relative to the playbook's folder. Saved plans and runs store the path in this form. */
   readonly inventory: string
 }
 
 const choicesByAbsolutePath = new Map<string, Choice>()
 
 export function rememberInventory(path: string, typed: string, inventory: string | undefined): void {
-  // A resume loads the playbook by its absolute path, but advises the typed one.
+  // `runbook resume` reloads the playbook by its absolute path. Keep the path that the user typed, for suggested commands.
   const typedPath = typed === path ? (choicesByAbsolutePath.get(path)?.typedPath ?? typed) : typed
   choicesByAbsolutePath.delete(path)
   if (inventory !== undefined) choicesByAbsolutePath.set(path, { typedPath, inventory })
 }
 
-/** Remembers the value of `-i` for a file. Both are relative to `cwd`. */
+/** Remembers which inventory (`-i`) was given for a playbook. `file` and `flag` are both paths relative to `cwd`. */
 export function rememberInventoryFlag(file: string, flag: string | undefined, cwd: string): void {
   const path = resolve(cwd, file)
   rememberInventory(path, file, flag === undefined ? undefined : relative(dirname(path), resolve(cwd, flag)))
 }
 
-/** Returns the inventory of a playbook, relative to the playbook's folder. `file` is absolute, or as it was typed. */
+/**
+ * Returns the path of a playbook's inventory, relative to the playbook's folder.
+ * @param file the playbook's path, either absolute or exactly as the user typed it
+ */
 export function getInventory(file: string): string | undefined {
   const byTypedPath = () => [...choicesByAbsolutePath.values()].findLast(one => one.typedPath === file)
   return (choicesByAbsolutePath.get(file) ?? byTypedPath())?.inventory
 }
 
-/** Returns the value of `-i` that goes with a playbook's path. */
+/** Returns the inventory path to pass to `-i` in a suggested command for the playbook `file`. */
 export function formatInventoryFlag(file: string): string | undefined {
   const inventory = getInventory(file)
   return inventory === undefined ? undefined : join(dirname(file), inventory)
@@ -43,17 +47,23 @@ export function nameWithInventory(file: string, inventory: string | undefined): 
   return inventory === undefined ? file : `${file} -i ${join(dirname(file), inventory)}`
 }
 
-/** The same with the inventory that the command uses for the playbook. */
+/** Like `nameWithInventory`, but uses the inventory that the playbook was loaded with. */
 export const nameEnvironment = (file: string): string => nameWithInventory(file, getInventory(file))
 
-/** The playbooks of the inventories that name a second environment, by the inventory's absolute and typed path. */
+/**
+ * Flags such as `--from` accept an inventory in place of a second playbook, meaning "the same playbook with this inventory".
+ * This maps such an inventory to the playbook. Both the inventory's absolute path and the path that the user typed are keys.
+ */
 const playbooksByInventory = new Map<string, string>()
 
 export function rememberOtherEnvironment(inventoryPath: string, typed: string, playbookPath: string): void {
   playbooksByInventory.set(inventoryPath, playbookPath).set(typed, playbookPath)
 }
 
-/** Returns the playbook's absolute path, if `file` is an inventory that stands for a second environment. */
+/**
+ * If the user passed the inventory `file` in place of a second playbook, returns the absolute path of the playbook it applies
+ * to.
+ */
 export function findPlaybookOfInventory(file: string): string | undefined {
   return playbooksByInventory.get(file)
 }

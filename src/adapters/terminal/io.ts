@@ -15,9 +15,11 @@ export interface SandboxRedirect {
   readonly options: Pick<SshOptions, 'knownHosts' | 'privateKeys' | 'agent'>
 }
 
-/** Simulated hosts, which a command uses in place of the playbook's. */
+/** Makes a command run against simulated hosts instead of the real hosts in the playbook. */
 interface SimulationHooks {
-  /** `open` has the fields of the login that are left to the SSH configuration. */
+  /**
+   * Connects to a simulated host. `open` lists the SSH login settings that the playbook leaves to the user's SSH configuration.
+   */
   readonly connect: (host: Host, open?: readonly string[]) => ReturnType<Connect>
   /** Called with each playbook that is loaded. */
   readonly onPlaybook?: (playbook: {
@@ -25,21 +27,21 @@ interface SimulationHooks {
     readonly digest: string
     readonly path: string
   }) => void
-  /** Called with each plan that is shown before a run. */
+  /** Called with each plan that is shown to the user before it runs. */
   readonly onPlan: (report: PlanReport) => void
-  /** Called before each stage of a repair. The function that it returns gets the stage's exit code. */
+  /** Called before each stage of `runbook repair`. Returns a callback that receives the stage's exit code. */
   readonly onStage?: (repair: Repair) => (code: number) => void
 }
 
-/** Collects what the notice of a command will say. */
+/** Collects the content of the notification (mail, webhook or command) that is sent when a runbook command ends. */
 export interface NoticeDraft {
-  /** Notes what a command of several runs has concluded after the last one. */
+  /** Records the overall result of a command that runs several plans, such as `runbook repair`. */
   noteConclusion(text: string): void
-  /** Called with each playbook that is loaded. The first one names the targets. */
+  /** Called with each playbook that is loaded. The first playbook determines where the notification is sent. */
   readonly notePlaybook: (playbook: { readonly topology: Topology; readonly path: string }) => void
-  /** Called when a drill is about to contact real hosts. */
+  /** Called when a drill (a failure recovery exercise) is about to contact real hosts. */
   readonly noteDrill: () => void
-  /** Called with the summary of each run that had work, and of a drill. A run's folder tells its playbook. */
+  /** Called with the summary of each drill, and of each run that had steps to execute. `folder` identifies the run's playbook. */
   readonly noteResult: (result: {
     readonly id: string
     readonly folder?: string
@@ -67,12 +69,12 @@ export interface Io {
   readonly readInput?: () => AsyncIterable<Uint8Array>
   readonly env: NodeJS.ProcessEnv
   readonly cwd: string
-  /** Source of time. The demo uses a faster clock. */
+  /** The clock to use for the current time and for sleeping. In the demo, this clock runs faster than real time. */
   readonly clock: Clock
   readonly redirect?: SandboxRedirect
   readonly simulation?: SimulationHooks
   readonly set?: readonly string[]
-  /** Set for a command whose end is announced. */
+  /** Present if a notification is to be sent when the command ends. */
   readonly notice?: NoticeDraft
   /** Called for each playbook before its hosts are contacted. @throws CommandError if the playbook is not allowed */
   readonly admit?: (playbook: { readonly path: string; readonly digest: string }) => void

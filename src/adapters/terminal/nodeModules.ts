@@ -1,4 +1,4 @@
-// Modules of Node that are loaded when they are needed. An import would cost every command, also `validate`, some milliseconds.
+// Load these Node modules on demand. A static import would add a few milliseconds to every command, even `runbook validate`.
 
 export const loadChildProcess = () => process.getBuiltinModule('node:child_process')
 

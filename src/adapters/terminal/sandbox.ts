@@ -1,6 +1,6 @@
-// The wall around a sandbox. A process that starts in a sandbox's folder is sealed before its command runs: Node's own
-// functions for opening connections and starting programs then refuse everything that is not listed here. So a command
-// needs no knowledge of the sandbox to be harmless in it.
+// A sandbox is a folder in which all commands work on simulated hosts. When runbook starts in such a folder, this module patches
+// Node's functions for opening connections and starting programs, so that they refuse everything that is not allowed here. A
+// command therefore cannot reach real hosts, even if its code knows nothing about sandboxes.
 import { existsSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
@@ -12,13 +12,13 @@ import { exits, CommandError } from './exit.ts'
 export const SANDBOX_NOTE = 'runbook-sandbox.txt'
 export const SANDBOX_STATE = '.runbook-sandbox'
 
-/** Programs that work on local files only. git is limited to them by GIT_ALLOW_PROTOCOL. */
+/** Programs that are allowed in a sandbox, because they work on local files. GIT_ALLOW_PROTOCOL keeps git off the network. */
 const LOCAL_PROGRAMS = ['git', 'gpg', 'ssh-keygen']
 
 let sandboxOfThisProcess: string | undefined
 let mayReachNetworkAndPrograms = false
 
-/** Returns the sandbox that contains a folder. Either of its two marks is enough. */
+/** Returns the nearest folder at or above `start` that is a sandbox. Either of the two marker entries identifies a sandbox. */
 export function findSandbox(start: string): string | undefined {
   for (let folder = resolve(start); ; folder = dirname(folder)) {
     if ([SANDBOX_NOTE, SANDBOX_STATE].some(mark => existsSync(join(folder, mark)))) return folder
@@ -31,8 +31,9 @@ export function getSandbox(): string | undefined {
 }
 
 /**
- * Keeps a playbook, with its runs and drills, on its own side of the wall. Returns the sandbox, if there is one.
- * @throws CommandError if only one of this process and the playbook's folder is in the sandbox
+ * Prevents a process in a sandbox (a folder with simulated hosts) from using a playbook outside that sandbox, and vice versa.
+ * Returns the sandbox folder, or undefined if neither is in a sandbox.
+ * @throws CommandError if the process and the playbook are not in the same sandbox
  */
 export function requireSameSandbox(playbookFolder: string): string | undefined {
   const sandbox = findSandbox(playbookFolder)
@@ -61,7 +62,10 @@ export function sealProcess(folder: string): void {
   syncBuiltinESMExports()
 }
 
-/** Lets one synchronous action through the wall: for the sandbox's own server, and for the user's pager. */
+/**
+ * Runs a synchronous action without the sandbox's ban on connections and child processes. This is needed to reach the sandbox's
+ * own SSH server, and to start the user's pager.
+ */
 export function runWithoutSandboxIsolation<T>(action: () => T): T {
   mayReachNetworkAndPrograms = true
   try {
@@ -77,7 +81,7 @@ function forbidCalls(owner: object, name: string, describe: (argument: unknown) 
   Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
     const action = mayReachNetworkAndPrograms ? undefined : describe(args[0])
     if (action === undefined) return original.apply(this, args)
-    // End the process, because the caller would take an error for a network fault and try again.
+    // Exit instead of throwing, because the caller would mistake an exception for a network failure and retry.
     process.stderr.write(
       `runbook: this command would ${escapeForDisplay(action)}, and nothing real can be reached from a sandbox\n  = help: run it outside of the sandbox, with the real playbook\n`,
     )
@@ -94,7 +98,10 @@ function describeProgram(program: unknown): string | undefined {
   return LOCAL_PROGRAMS.includes(String(program)) ? undefined : `start ${String(program)}`
 }
 
-/** Calls `use` with the path of a sandbox's control socket. The path is relative, as it may have only about 100 bytes. */
+/**
+ * Calls `use` with the path of the sandbox's control socket. Unix socket paths are limited to about 100 bytes, so we change
+ * into the sandbox folder and pass a relative path.
+ */
 export function withShortControlSocketPath<T>(sandboxFolder: string, use: (path: string) => T): T {
   const previousFolder = process.cwd()
   process.chdir(sandboxFolder)

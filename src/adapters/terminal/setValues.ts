@@ -40,12 +40,14 @@ interface SetFlags {
 /** The `--set` values by playbook path. They come from the command line, a saved plan or a stored run. */
 const setFlagsByAbsolutePath = new Map<string, SetFlags>()
 
-/** Stores a playbook's `--set` values, for loading the playbook again and for suggested commands. */
+/**
+ * Remembers a playbook's `--set` values. We need them to reload the playbook, and to add them to the commands that we suggest.
+ */
 export function rememberSetValues(path: string, typed: string, assignments: readonly string[] = []): void {
-  // A resume loads the playbook by its absolute path, but advises the typed one.
+  // `runbook resume` reloads the playbook by its absolute path. Keep the path that the user typed, for suggested commands.
   const typedPath = typed === path ? (setFlagsByAbsolutePath.get(path)?.typedPath ?? typed) : typed
   if (assignments.length === 0) return
-  // The later playbook counts if two were typed alike.
+  // Move the entry to the end of the map. If two playbooks have the same typed path, the lookup uses the last entry.
   setFlagsByAbsolutePath.delete(path)
   setFlagsByAbsolutePath.set(path, { typedPath, assignments })
 }
@@ -56,7 +58,7 @@ export function getSetFlagAssignments(playbookPath: string): readonly string[] {
   return (byAbsolutePath ?? byTypedPath)?.assignments ?? []
 }
 
-/** Forgets all values. Only tests need that, since many of them run in one process. */
+/** Clears the remembered `--set` values. Tests need this, because many tests run in the same process. */
 export function forgetSetValues(): void {
   setFlagsByAbsolutePath.clear()
 }

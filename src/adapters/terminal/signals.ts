@@ -46,15 +46,15 @@ export function emitSigint(): void {
   process.emit('SIGINT', 'SIGINT')
 }
 
-/** Prints why the command ends, what it has changed, and what to do next. */
+/** Prints the message for an interrupted command: the reason, the changes made so far, and the command to run next. */
 export function printInterruption(reason: string): void {
   process.stderr.write(escapeForDisplay(maskKnownSecrets(renderInterruption(reason))))
 }
 
 export function printStopBySignal(signal: NodeJS.Signals): void {
-  // Node does not restore the terminal if a signal that has had a listener kills it.
+  // Leave raw mode ourselves. Once a signal has had a listener, Node no longer restores the terminal when that signal kills it.
   if (process.stdin.isTTY && process.stdin.isRaw) process.stdin.setRawMode(false)
-  // The line has the terminal's ^C, or an open prompt.
+  // Start a new line, because the cursor is still behind the echoed ^C or an unanswered prompt.
   if (process.stderr.isTTY) process.stderr.write('\n')
   printInterruption(`stopped by ${describeSignal(signal)}`)
 }
