@@ -106,7 +106,11 @@ export async function watchWorkers(
   }
 }
 
-/** `missedPolls` counts how often in a row each worker's lock was free. */
+/**
+ * Resumes the workflows of dead workers. A worker counts as dead once its database lock has been free for several polls in a
+ * row.
+ * @param missedPolls for each worker, the number of consecutive polls that found its lock free
+ */
 async function takeOverFromDeadWorkers(
   connection: Database,
   workerId: string,

@@ -13,7 +13,7 @@ export interface ChangeRequest {
   readonly reason?: string
   /** The commit that the requester had checked out. Absent outside a repository, and in requests of older versions. */
   readonly commit?: string
-  /** With `commit`: the digest of the requester's playbook and its files. */
+  /** A hash of the requester's version of the playbook and the files that it uses. Set together with `commit`. */
   readonly playbookDigest?: string
 }
 
@@ -21,7 +21,7 @@ export type ChangeMessage =
   | {
       readonly kind: 'approval'
       readonly by: string
-      /** The digest of the signed plan. The approval is valid for that plan only. */
+      /** The hash of the plan that the approver signed. The approval is not valid for any other plan. */
       readonly digest: string
       readonly signature: string
     }
@@ -61,7 +61,7 @@ export type ChangeEvent = {
       /** Number of earlier plans that were made for this change request. */
       readonly round: number
       readonly digest: string
-      /** People whose approval is void because it was for an earlier plan. */
+      /** People who approved an earlier plan of this change request, and whose approval therefore no longer counts. */
       readonly voided: readonly string[]
     }
   | { readonly kind: 'ended'; readonly code: number; readonly isDropped: boolean }
@@ -129,7 +129,10 @@ export function createChangeWorkflow(
   }
 }
 
-/** True if a change's run has stopped at a question. A missing secret or approval has the same exit code. */
+/**
+ * True if the run of a change request has paused to wait for a person's answer. The exit code is not enough to tell, because a
+ * missing secret or approval has the same code.
+ */
 export function hasOpenQuestion({ code, said }: StageResult): boolean {
   return code === exits.unanswered && /^waiting: /m.test(said)
 }

@@ -6,7 +6,7 @@ export type NextDueTime = (afterMs: number) => number
 interface Field {
   readonly min: number
   readonly max: number
-  /** Names of the values from `min` on. The first three letters are enough. */
+  /** Space-separated names for the field's values, starting at `min`. A cron expression may shorten a name to three letters. */
   readonly names?: string
 }
 
@@ -21,7 +21,7 @@ const FIELDS: readonly Field[] = [
 ]
 const DAYS_BEFORE_LAST = /^l-(0?[1-9]|[12]\d|30)$/
 const [DAY, WEEKDAY] = [3, 5]
-/** The longest wait for a day that exists: 29 February on a given weekday. */
+/** How far ahead to search for the next due time. The rarest date, 29 February on a given weekday, can be 40 years away. */
 const MAX_WAIT_MS = 40 * 366 * 86_400_000
 
 /** Parses a crontab time in UTC, with an optional field for seconds in front. @throws Error if it is invalid */
@@ -33,11 +33,11 @@ export function parseCron(expression: string): NextDueTime {
     throw new Error(`expected 5 or 6 fields but got ${written.length}`)
   const withSeconds = ['0', ...written].slice(-6)
   const fields = FIELDS.map((field, i) => withoutExtensions(withSeconds[i] ?? '', field))
-  // As in crontab(5), either is enough if both the day and the weekday are given.
+  // As in crontab(5): if both the day of the month and the weekday are restricted, a date has to match only one of the two.
   const needsBoth = [withSeconds[DAY], withSeconds[WEEKDAY]].some(field => /^[*?]/.test(field ?? ''))
   const days = fields[DAY]?.split(',') ?? []
   if (!days.some(day => DAYS_BEFORE_LAST.test(day))) return parsePattern(fields, needsBoth)
-  // croner lacks `L-3`, the third day before the last of the month.
+  // The croner library does not support days such as `L-3` (three days before the month's last day), so handle them here.
   const onWeekdays = parsePattern(fields.with(DAY, '*'), true)
   const onAnyDay = needsBoth ? onWeekdays : parsePattern(fields.with(DAY, '*').with(WEEKDAY, '*'), true)
   const schedules = days.map(day => {
@@ -65,7 +65,10 @@ function onlyBeforeLastDay(next: NextDueTime, days: number): NextDueTime {
   }
 }
 
-/** Stored schedules may have full names, ranges that wrap around and steps beyond a range, all of which croner refuses. */
+/**
+ * Rewrites one field of a cron expression as plain numbers. Stored schedules may use syntax that the croner library rejects:
+ * full names (`monday`), ranges that wrap around (`22-2`), and steps that are larger than their range.
+ */
 function withoutExtensions(text: string, { min, max, names }: Field): string {
   let numeric = text.replaceAll(/[*?]/g, `${min}-${max}`)
   for (const [i, name] of (names?.split(' ') ?? []).entries())

@@ -1,4 +1,4 @@
-// What a scheduled `status` keeps for the notices and the team's page.
+// The result of a scheduled `runbook status`, reduced to what notifications and the team's status page need.
 import { escapeToOneLine } from '../plan/visible.ts'
 import type { StatusReport } from '../views/status.ts'
 import type { ChildResult } from '../adapters/terminal/childProcess.ts'
@@ -12,12 +12,15 @@ export interface ClusterHealth {
   readonly headline: string
   /** The causes and the advice. */
   readonly text: string
-  /** The times of the newest backup and of the last restore or trial of one, in RFC 3339 format. Absent if none is known. */
+  /**
+   * When the newest backup was made, and when a backup was last restored or test-restored. In RFC 3339 format; absent if
+   * unknown.
+   */
   readonly backupAt?: string
   readonly restoreAt?: string
 }
 
-/** Runs `status`. There is no health if it could not make a report. */
+/** Runs `runbook status` and parses its report. `health` is undefined if the command failed without printing a report. */
 export async function readHealth(
   target: readonly string[],
   cwd: string,

@@ -58,7 +58,7 @@ export function buildScheduleNotice(
   const status =
     problems.length === 0 ? 'all is well again' : (health?.headline ?? `${problems.length} to investigate`)
   const list = problems.filter(problem => problem !== health?.headline).map(problem => `- ${problem}`)
-  // The plan of a broken cluster says nothing of the outage, and its advice would be wrong.
+  // Prefer the text of `runbook status`. The output of `runbook plan` does not mention an outage, and would give wrong advice.
   const body = joinParagraphs(list.join('\n'), health?.text ?? output)
   return {
     id,
@@ -90,18 +90,20 @@ export interface ScheduleResult {
   /** Problems that the scheduled task found. The team is notified when this list changes between runs. */
   readonly wrong: readonly string[]
   readonly said: string
-  /** What `status` says. A drift check has it only if the cluster is not ok. */
+  /**
+   * The result of `runbook status`. A scheduled check for drift from the playbook includes it only if the cluster is unhealthy.
+   */
   readonly health?: ClusterHealth
-  /** The cluster's state as seen by a scheduled drift check. Absent if planning failed. */
+  /** The cluster's state, as found by a scheduled comparison of the hosts with the playbook. Absent if `runbook plan` failed. */
   readonly cluster?: {
     readonly name: string
     readonly groups: { readonly [name: string]: Margin }
-    /** The plan as text, if it changes anything or is refused. */
+    /** The plan as text. Absent if `runbook plan` succeeded and found nothing to change. */
     readonly plan?: string
   }
 }
 
-/** Returns the lines that say which commit a change is, and why it was requested. */
+/** Formats the Git commit of a change request and the reason that the requester gave, one per line. */
 export function describeOrigin({
   commit,
   reason,

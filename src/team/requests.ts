@@ -12,7 +12,7 @@ import { toSchedule, type Schedule } from './settings.ts'
 import { isMissingTable, readRowsIfTableExists } from './tables.ts'
 import { readSchedules } from './timetable.ts'
 
-/** The stage of a change request, from queued ('waiting') to finished ('over'). */
+/** How far a change request has progressed. 'waiting' means queued, and 'over' means finished. */
 export type ChangeStage = 'waiting' | 'planning' | 'to approve' | 'applying' | 'over'
 
 export interface TeamChange {
@@ -115,7 +115,10 @@ export class TeamClient {
     await this.#client.send(id, message, workflowNames.heard)
   }
 
-  /** Records which plan of a change a login has seen last. A failure is ignored, so that a read-only user can still see plans. */
+  /**
+   * Remembers which plan of a change request a user was last shown. Errors are ignored, so that users with read-only access to
+   * the database can still view plans.
+   */
   async recordShownPlan(id: string, login: string, digest: string): Promise<void> {
     const upsert =
       'INSERT INTO runbook.shown_plans VALUES ($1, $2, $3) ON CONFLICT (change, login) DO UPDATE SET digest = $3'
@@ -214,7 +217,10 @@ function getStageOfOpenChange({ status }: StoredWorkflow, steps: readonly Stored
 type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
 type StoredStep = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
-/** Awaits a first query. If it fails, closes the connections and says whether the database is down or not set up. */
+/**
+ * Awaits a test query. If the query fails, closes the connections and throws an error that says whether the database is
+ * unreachable or has not been set up yet.
+ */
 async function requireInitializedDatabase(
   query: Promise<unknown>,
   close: () => Promise<void>,

@@ -65,9 +65,9 @@ async function runTask(
       const pending = planned.code === exits.changes ? describePendingSteps(plan) : []
       const isOnlyProcedureDue = planned.code === exits.changes && pending.length === 0
       const child = isOnlyProcedureDue ? { ...planned, code: exits.ok } : planned
-      // An outage looks like drift to a plan.
+      // To `runbook plan`, an outage looks like any other difference from the playbook. Run `runbook status` to tell them apart.
       const { health } = child.code === exits.ok ? {} : await readHealth(target, io.cwd)
-      // The saved plan is deleted with its folder.
+      // The output suggests applying the saved plan, which we are about to delete. Suggest `runbook team request` instead.
       const err = child.err.replace(
         /^next: runbook apply .*/m,
         () => `next: runbook team request ${target.map(word => quote(word.replace(/^\.\//, ''))).join(' ')}`,
@@ -96,7 +96,9 @@ async function runTask(
     case 'backup': {
       const startArgs = ['backup', 'create', ...target, '--yes']
       const child = await runOrResume({ runsDir: join(folder, 'runs'), target, startArgs }, io)
-      // A marked backup ends with 0. The backup set's name is left out, since each new name would be a new notice.
+      // `runbook backup create` exits with 0 even if it marks the backup for a detected data loss, so parse its warnings. Omit
+      // the backup's name from the problem text. The name changes each time, which would trigger a new notification after every
+      // backup.
       const warnings = child.err.matchAll(/^warning\[(\w+)\] backup \S+ is marked, because (.*)$/gm)
       const marks = [...warnings].map(
         ([, code = '', why = '']) => `the backup is marked (${code}), because ${why}`,
@@ -110,7 +112,10 @@ async function runTask(
   }
 }
 
-/** A drill checks no approvals, so one that could touch production is never started by a schedule. */
+/**
+ * Runs a drill (a failure recovery exercise), but only if it uses spare hosts. Drills do not check for approvals, so a schedule
+ * must never start a drill that could touch production.
+ */
 async function runDrillOnSpareHosts(target: Target, io: Io): Promise<ScheduleResult> {
   const { loadValidDrill } = await import('../drills/load.ts')
   let diagnostics = ''

@@ -66,7 +66,10 @@ export function createScheduleStarter(
   }
 }
 
-/** A schedule for every five minutes would otherwise add 105,000 runs a year. Changes are kept, since they record approvals. */
+/**
+ * Number of past runs to keep per schedule. Without a limit, a task that runs every five minutes would add 105,000 runs a year.
+ * Change requests are never deleted, because they are the record of who approved what.
+ */
 const KEPT_RUNS = 1000
 const MAX_DELETED_AT_ONCE = 1000
 

@@ -29,7 +29,10 @@ export interface Schedule {
   readonly inventory?: string
 }
 
-/** Names the file of a schedule or a change with its inventory, which is relative to the workers' folder too. */
+/**
+ * Formats a playbook and its inventory for display, as in 'app.yml -i production.yml'. Both paths are relative to the worker's
+ * folder.
+ */
 export function nameTarget({
   file,
   inventory,
@@ -40,7 +43,7 @@ export function nameTarget({
   return inventory === undefined ? file : `${file} -i ${inventory}`
 }
 
-/** Drops what a stored schedule has besides its definition. */
+/** Copies the fields that define a schedule, and drops any extra fields that were stored with it in the database. */
 export function toSchedule({ name, at, does, file, inventory }: Schedule): Schedule {
   return { name, at, does, file, ...(inventory !== undefined && { inventory }) }
 }
@@ -55,7 +58,7 @@ export type SettingsSource =
   | {
       readonly commit: Commit
       readonly isSameOrNewerThan: (other: Commit) => boolean
-      /** The schedules that were added to the folder's own team.yml. */
+      /** Schedules that are in the worker's local copy of team.yml, but are not committed yet. */
       readonly local?: { readonly folder: string; readonly schedules: readonly Schedule[] }
     }
   | { readonly folder: string }
@@ -98,8 +101,9 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
 }
 
 /**
- * Lists the schedules that were added to the local team.yml. A schedule that the branch has deleted since the checkout
- * left it does not count. Neither does an invalid local file, since the committed one is enough to work with.
+ * Lists the schedules that are in the local team.yml but are not committed yet. Skips schedules that were deleted on the branch
+ * and remain only because the checkout is behind. An invalid local file yields no schedules instead of throwing, because the
+ * worker can run with the committed version.
  */
 function listAddedSchedules(localText: string, hash: string, io: SettingsIo): readonly Schedule[] {
   const readSchedules = (text: string | undefined, err: SettingsIo['err']): readonly Schedule[] => {

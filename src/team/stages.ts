@@ -58,7 +58,8 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       const { code } = result
       if (!existsSync(path)) return { code, said: formatOutputTail(result) }
       const plan = readFileSync(path, 'utf8')
-      // A later plan follows the hosts and the playbook as they are, and is approved anew.
+      // Compare with the requester's playbook only for the first plan. A later plan is based on the current hosts and playbook,
+      // and has to be approved again anyway.
       const other =
         round === 0 ? compareWithRequestedVersion(request, readSavedPlan(plan), io.cwd) : undefined
       if (other && !other.isLater) return { code: exits.stale, said: other.text }
@@ -78,7 +79,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       const startArgs = ['apply', path, '--yes', `--approvals-from=${rulesBranch}`]
       const result = await runOrResume({ runsDir, target, digest, startArgs }, io)
       return {
-        // A resumed change is done, even if its playbook has a risk. The scheduled checks report that.
+        // The exit code 'at risk' from a resumed run still means that the change was applied. Scheduled checks report the risk.
         code: result.code === exits.atRisk ? exits.ok : result.code,
         said: formatOutputTail({ ...result, out: dropPlanHeader(result.out, digest) }),
       }
@@ -86,7 +87,10 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   }
 }
 
-/** Says how the worker's playbook differs from the requester's. A later commit has the requested change too. */
+/**
+ * Checks whether the worker's copy of the playbook differs from the requester's copy, and returns a message if so. `isLater` is
+ * true if the worker is on a later commit, which therefore includes the requested change.
+ */
 function compareWithRequestedVersion(
   { file, commit, playbookDigest }: ChangeRequest,
   { plan }: SavedPlan,
@@ -108,7 +112,7 @@ function compareWithRequestedVersion(
   return { isLater: false, text }
 }
 
-/** Removes the plan's summary from the output of `runbook apply`, since a change shows its plan beside that output. */
+/** Removes the plan summary from the output of `runbook apply`, because that output is always shown next to the plan itself. */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }
@@ -152,7 +156,7 @@ function errorToResult(error: unknown): StageResult {
   return { code: exits[error.exit], said: `${error.message}\n` }
 }
 
-/** The arguments that name a playbook or a drill, and its inventory. */
+/** Command-line arguments: the path of a playbook or drill file, optionally followed by `-i` and an inventory file. */
 export type Target = readonly [file: string] | readonly [file: string, '-i', inventory: string]
 
 /** Rejects playbook paths outside the worker's folder, because they come from the database and are untrusted. */

@@ -2,7 +2,7 @@ import type { Database, Dbos } from './dbos.ts'
 import { type Commit, type Schedule, type SettingsSource, TEAM_FILE } from './settings.ts'
 import { readRowsIfTableExists } from './tables.ts'
 
-/** The schedules shared by all workers, as stored in the database. */
+/** The list of scheduled tasks that all workers share, as stored in the database. */
 export interface Timetable {
   /** The commit that the schedules come from. Absent as long as team.yml is not committed. */
   readonly commit?: Commit
@@ -24,7 +24,10 @@ export async function readTimetable(database: Database): Promise<Timetable | und
 /** The DBOS workflow engine, or a client of it. Older versions of runbook stored the schedules in its tables. */
 type LegacyStore = Pick<Dbos['DBOS'], 'listSchedules'>
 
-/** Reads the team's schedules. Until a worker of this version has started, they are still in the workflow engine. */
+/**
+ * Reads the team's schedules. Older versions of runbook stored them in the tables of the workflow engine (DBOS), so fall back
+ * to those tables until a newer worker has migrated them.
+ */
 export async function readSchedules(
   database: Database,
   engine: LegacyStore,
@@ -37,7 +40,10 @@ export async function readSchedules(
   }))
 }
 
-/** Creates the team's list of schedules unless it exists, and moves those of the workflow engine into it. */
+/**
+ * Creates the database row with the team's schedules, unless it exists. Moves any schedules that older versions of runbook
+ * stored in the workflow engine (DBOS) into that row.
+ */
 export async function initTimetableFromLegacySchedules(database: Database, { DBOS }: Dbos): Promise<void> {
   await database.query('INSERT INTO runbook.timetable VALUES (1, $1) ON CONFLICT DO NOTHING', [
     JSON.stringify({ schedules: await readSchedules(database, DBOS) }),
@@ -65,7 +71,8 @@ export async function mergeSchedulesIntoDatabase(
 
 /**
  * Merges the schedules from one worker's team.yml into the list that all workers share. The schedules from the newest Git
- * commit win. Uncommitted schedules never replace committed ones, and end only through their own folder or a newer commit.
+ * commit win, and an uncommitted schedule never replaces a committed schedule. An uncommitted schedule is removed when it
+ * disappears from the team.yml that defined it, or when a newer commit arrives.
  */
 export function mergeTimetable(
   stored: Timetable,
