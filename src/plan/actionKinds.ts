@@ -34,7 +34,7 @@ export const ACTION_KINDS = [
 
 export type ActionKind = (typeof ACTION_KINDS)[number]
 
-/** The actions that change nothing on a host. */
+/** The playbook actions that never modify a host. */
 export const PASSIVE_ACTIONS: readonly ActionKind[] = [
   'waitFor',
   'pause',
@@ -47,7 +47,10 @@ export const PASSIVE_STEP_KINDS: readonly string[] = PASSIVE_ACTIONS.map(kind =>
 
 export const isAssertOrShow = ({ kind }: Step): boolean => kind === 'step.assert' || kind === 'step.show'
 
-/** If such a step did nothing, its work may not be done: its `when` is decided during the run. A check does nothing when it passes. */
+/**
+ * True if the step has a `when` condition that is evaluated during the run. If such a step did nothing, it is reported as skipped
+ * rather than as already done. `assert` and `waitFor` are excluded, because they also do nothing when they pass.
+ */
 export const hasLateCondition = (step?: Step): boolean =>
   step?.given !== undefined &&
   step.onlyFor !== undefined &&

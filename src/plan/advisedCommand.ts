@@ -1,8 +1,8 @@
-/** A command line that runbook advises. It stays data until `formatCommand` prints it. */
+/** A runbook command that is suggested to the user, in structured form. `formatCommand` turns it into a command line. */
 export interface AdvisedCommand {
   /** The command's words, such as 'apply' or 'backup create'. */
   readonly verb: string
-  /** The recipe, run or code that the command is about. It stands before the file. */
+  /** The argument that comes before the file name, such as a run id, an error code or the name of a recovery procedure. */
   readonly subject?: string | undefined
   readonly file?: string | undefined
   /** True to leave out the `--set` values with which the playbook was loaded. */

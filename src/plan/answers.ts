@@ -1,4 +1,4 @@
-/** The types of the values that a person gives: inputs, and the evidence of manual steps and drill phases. */
+/** The types of values that a user can enter: playbook inputs, and the results recorded for manual steps and drill phases. */
 export type AnswerType = 'integer' | 'number' | 'string' | 'boolean'
 export type AnswerValue = string | number | boolean
 

@@ -7,7 +7,8 @@ import type { Digest, Json, Plan } from './step.ts'
  */
 export function canonicalJson(value: unknown): string {
   if (typeof value === 'string') return quoteJson(value)
-  // `join` makes one flat string. Millions of concatenated pieces would all stay alive, and keep the garbage collector busy.
+  // Use `join`, which builds one flat string. With `+=`, V8 would keep millions of small pieces alive, which slows down the
+  // garbage collector.
   if (Array.isArray(value)) return `[${Array.from(value, canonicalJson).join(',')}]`
   if (typeof value === 'object' && value !== null) {
     const prototype: unknown = Object.getPrototypeOf(value)
@@ -54,7 +55,7 @@ export function planDigest(plan: Plan): Digest {
   return planDigestCache.getOrInsertComputed(plan, () => digest(plan))
 }
 
-/** Lets a plan that was upgraded after it was read keep the digest of the stored one. */
+/** A plan stored by an older version is converted when it is loaded. This makes the converted plan keep its original digest. */
 export function withDigestOf(stored: Plan, upgraded: Plan): Plan {
   planDigestCache.set(upgraded, planDigest(stored))
   return upgraded

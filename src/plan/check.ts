@@ -41,7 +41,7 @@ export function checkFails(check: Check, facts: Facts): boolean {
   return facts.has(factKey(check)) && !checkHolds(check, facts)
 }
 
-/** False for a step without a goal, which always runs. */
+/** True if the hosts are already in the step's desired state. False for a step without checks, which always runs. */
 export function isGoalMet({ goal }: Step, facts: Facts): boolean {
   return goal.length > 0 && goal.every(check => checkHolds(check, facts))
 }

@@ -1,9 +1,9 @@
 import type { HostName } from './step.ts'
 
-/** The parts of a cluster that a plan's hosts do not show. Stored with plans and drills, and used only for display. */
+/** A summary of the cluster's software, load balancer and storage. Stored with plans and drills, and used only for display. */
 export interface ClusterOverview {
   readonly cluster: string
-  /** The declared products, each with its version. */
+  /** The software that the playbook sets up, such as UCP and DTR, each with its version. */
   readonly software: readonly string[]
   /** The hosts of each service that the playbook declares. */
   readonly services?: { readonly [name: string]: readonly HostName[] }

@@ -1,4 +1,7 @@
-/** The op that sends a request from the controller. A host sends one by an `exec` op. The parameters are the types of `step.ts`. */
+/**
+ * An HTTP request that is sent from the machine that runs runbook. A request from a host is an ordinary `exec` operation instead.
+ * The type parameters stand for the types of the same name in `step.ts`.
+ */
 export interface ControllerRequest<Value, Command> {
   readonly request: {
     readonly method: string
@@ -7,13 +10,13 @@ export interface ControllerRequest<Value, Command> {
     readonly body?: Value
     /** The statuses that mean success. If there are none, each from 200 to 299 does. */
     readonly statuses: readonly number[]
-    /** True if the answer is a secret, and so is not shown after a failure either. */
+    /** True if the response body is a secret. It is then never shown, even if the request fails. */
     readonly hidesAnswer?: true
   }
-  /** The command that registers the answer, which it gets on standard input. */
+  /** A command that saves the response body on the host, for the step's `register` key. It gets the body on standard input. */
   readonly register?: Command
   readonly isSentOnce?: true
-  /** The host that notes the request and keeps its answer, if not the step's own. */
+  /** The host that records that the request was sent, and that stores the response. Defaults to the step's host. */
   readonly on?: string
   readonly timeoutSeconds: number
 }

@@ -8,7 +8,7 @@ export function chainSteps(needsOfFirstStep: readonly StepId[], steps: readonly 
   })
 }
 
-/** Returns the needs of a step that follows a sequence: its last step, or `otherwise` if it is empty. */
+/** Returns the dependencies for a step that must run after `steps`: the last step's id, or `otherwise` if `steps` is empty. */
 export function afterLast(steps: readonly Step[], otherwise: readonly StepId[] = []): readonly StepId[] {
   const last = steps.at(-1)
   return last ? [last.id] : otherwise

@@ -13,11 +13,17 @@ import type { AnswerType } from './answers.ts'
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
 export type DrillMode = (typeof drillModes)[number]
 
-/** The services whose availability a drill measures, by sending test requests repeatedly: the registry's, an application's URL, and a declared service's client. */
+/**
+ * What a drill can test with repeated requests to measure availability: a registry ('pull', 'push', 'metadata'), an application
+ * ('url'), or a service under `services:` ('read', 'write').
+ */
 export const drillServices = ['pull', 'push', 'metadata', 'url', 'read', 'write'] as const
 export type Service = (typeof drillServices)[number]
 
-/** Returns how many successes in a row mean that a service is back. Writes are tested less often, so one is enough. */
+/**
+ * Returns how many test requests must succeed in a row for a service to count as recovered. Writes are tested less often than
+ * reads, so one successful write is enough.
+ */
 export function countSuccessesNeeded(service: Service, goodRun: number): number {
   return ['pull', 'url', 'read'].includes(service) ? goodRun : 1
 }
@@ -66,15 +72,15 @@ export interface FaultSpec {
   readonly undo?: string
 }
 
-/** A procedure of the user's that a phase runs. */
+/** A user-written playbook that a phase of a drill runs, such as a recovery procedure. */
 export interface ProcedureCall {
   /** The path as written, relative to the drill's file. */
   readonly file: string
-  /** Values for its variables, as 'NAME=VALUE'. */
+  /** Values for the variables of the called playbook, as 'NAME=VALUE'. */
   readonly set: readonly string[]
 }
 
-/** Says which procedure a phase ran, with all its values. */
+/** Records which user-written playbook a drill phase ran, and with which variable values. */
 export interface ProcedureRecord extends ProcedureCall {
   readonly phase: string
   readonly digest: Digest
@@ -93,7 +99,7 @@ interface PhaseHead {
 export type Phase = PhaseHead &
   (
     | { readonly kind: 'fault'; readonly faults: readonly FaultSpec[] }
-    /** The phases of a drill on spare hosts. */
+    /** The phases of a drill that restores a backup onto spare hosts. */
     | { readonly kind: 'read' | 'claim' | 'restore' | 'compare' | 'wipe' }
     | {
         readonly kind: 'check'
@@ -118,7 +124,7 @@ export type Phase = PhaseHead &
       }
     | {
         readonly kind: 'recover' | 'failback'
-        /** 'procedure' if the phase runs `procedure`. */
+        /** The name of a built-in recovery procedure, or 'procedure' if the phase runs the user's playbook in the next field. */
         readonly recipe: string
         readonly procedure?: ProcedureCall
         readonly hosts: readonly HostName[]
@@ -137,7 +143,7 @@ export type Phase = PhaseHead &
         readonly prompt: string
         readonly assignee?: string
         readonly expect: { readonly [name: string]: AnswerType }
-        /** The values that fields of the answer must have. */
+        /** The phase passes only if the person's answer contains these values. */
         readonly passesWith?: { readonly [name: string]: number | boolean }
       }
   )
@@ -203,9 +209,9 @@ export interface Drill extends DrillRecords {
     /** Number of consecutive successful requests after which a service counts as recovered. */
     readonly goodRun: number
     readonly everySeconds: { readonly [service in Service]?: number }
-    /** The address that the service `url` requests. */
+    /** The application URL to which the drill sends its test requests. */
     readonly url?: string
-    /** The declared service whose client `read` and `write` use, and the member on which it runs. */
+    /** The service (under `services:`) that the 'read' and 'write' tests use, and the host on which their client commands run. */
     readonly service?: { readonly name: string; readonly host: HostName }
   }
   readonly phases: readonly Phase[]
@@ -238,7 +244,7 @@ export interface Canaries {
   readonly findMetadata: (name: string) => CanaryRequest
 }
 
-/** The test requests of a declared service's client. `find` asks for what `write` has stored. */
+/** Builds a test request for a service under `services:`. 'find' looks up a value that an earlier 'write' has stored. */
 export type ClientCanary = (action: 'read' | 'write' | 'find', key: string) => CanaryRequest
 
 /** Digests of the drill file and the playbook, recorded in the journal. */
@@ -254,6 +260,9 @@ export function isRepairPhase(
   return 'recipe' in phase && phase.recipe === 'repair'
 }
 
-/** Names the plan and the run of a phase's stage, counted from 1. No phase has an underscore in its id. */
+/**
+ * A repair phase runs in several stages, counted from 1. Returns the name for a stage's plan and run, such as 'recover_2'. Phase
+ * ids never contain an underscore, so the name cannot collide with another phase.
+ */
 export const nameStage = (phase: Phase, stage: number): string =>
   stage === 1 ? phase.id : `${phase.id}_${stage}`

@@ -1,12 +1,15 @@
 import type { Effects } from './effects.ts'
 
-/** The changes that a plan's steps make on one host, in order. An index by path spares each file check the changes of unrelated files. */
+/**
+ * The changes that a plan's steps make on one host, in order. They are indexed by path, so that predicting the state of one file
+ * does not have to look at changes to unrelated files.
+ */
 export class EffectLog {
   readonly #effects: Effects[] = []
-  /** Positions of the changes that may affect any file. */
+  /** Indexes into `#effects` of the changes that may affect any file. */
   readonly #general: number[] = []
   readonly #byPath = new Map<string, number[]>()
-  /** For each folder: positions of the changes to something below it. */
+  /** Maps each folder to the indexes into `#effects` of the changes inside that folder, at any depth. */
   readonly #byFolder = new Map<string, number[]>()
 
   get length(): number {
@@ -25,9 +28,9 @@ export class EffectLog {
     }
   }
 
-  /** Lists the changes from position `start` on. With a path, may leave out those that cannot affect that file. */
+  /** Lists the changes from index `start` on. If `path` is given, changes that cannot affect that file may be omitted. */
   listFrom(start: number, path: string | undefined): readonly Effects[] {
-    // Sorting is not worth its cost unless most changes are left out.
+    // Using the path index requires a sort, which pays off only if the index filters out most of the changes.
     if (path === undefined || 2 * this.#general.length > this.length) return this.#effects.slice(start)
     const atOrAbove = [path, ...listParentFolders(path)].flatMap(one => this.#byPath.get(one) ?? [])
     const below = this.#byFolder.get(path) ?? []
@@ -43,7 +46,7 @@ function changesOnlyListedPaths({ touches }: Effects): boolean {
   return touches !== undefined && Object.keys(touches).every(key => key === 'goalPaths' || key === 'paths')
 }
 
-/** Lists the other paths for which `isInFolder(path, …)` is true. */
+/** Lists all ancestors of a path, such as '/', '/etc' and '/etc/ssh' for '/etc/ssh/sshd_config'. */
 function listParentFolders(path: string): readonly string[] {
   return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index || 1))
 }

@@ -44,7 +44,10 @@ export function tryDecodeText(content: Uint8Array, subject: string): string | En
   }
 }
 
-/** Converts text to plain UTF-8, and returns any other content unchanged. For keys and certificates, whose own parsers judge them. */
+/**
+ * Converts a text file to plain UTF-8. Content that cannot be decoded is returned unchanged. Meant for keys and certificates,
+ * where the key or certificate parser reports invalid content.
+ */
 export function toUtf8(content: Uint8Array): Buffer {
   const text = tryDecodeText(content, 'the file')
   return typeof text === 'string' ? Buffer.from(text) : Buffer.from(content)

@@ -1,8 +1,8 @@
 /**
- * The start of a secret reference to a file that must arrive byte for byte, such as a key store. Unlike with `file:`, a final
- * line break stays. Only plans have such references.
+ * The prefix of a reference to a secret file that must be copied byte for byte, such as a key store. The usual prefix `file:`
+ * strips a trailing newline, and this prefix does not. It occurs only in plans, never in playbooks.
  */
 export const EXACT_FILE = 'bytes:'
 
-/** The start of such a secret's value if the file is no text. Base64 follows. */
+/** The content of a binary secret file is passed around as this prefix followed by Base64. */
 export const BINARY_MARK = 'runbook-base64:'

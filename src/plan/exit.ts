@@ -1,6 +1,6 @@
-/** A host's proof that a command without an exit code no longer runs. */
+/** Present if a command left no exit code, but the host has confirmed that the command is no longer running. */
 export interface Gone {
-  /** Set if nothing that the command has started on the host runs either, as after a reboot: the uptime, or 0 if that is unknown. */
+  /** Set if the command's child processes have ended too, as after a reboot. The value is the host's uptime, or 0 if unknown. */
   readonly upSeconds?: number
 }
 
@@ -9,14 +9,14 @@ export interface Exit {
   readonly code: number | undefined
   readonly stdout: string
   readonly stderr: string
-  /** The HTTP status of the failed request, if a shortcut answered in place of the command. */
+  /** If the query was answered by an HTTP request instead of its command, and that request failed: the HTTP status. */
   readonly httpStatus?: number
   /** True if the command timed out and was killed. Its exit code is then 124. */
   readonly timedOut?: true
   /** True if the user aborted the command. It was killed, so it has no exit code. */
   readonly aborted?: true
   readonly gone?: Gone
-  /** True if the command had been aborted before runbook began to wait for it, for example by an earlier run. */
+  /** True if the command was already aborted when runbook began to wait for it. An earlier run may have aborted it. */
   readonly atOnce?: true
   /** True if runbook stopped waiting for a command that was still running long after its timeout. */
   readonly atWork?: true

@@ -9,11 +9,14 @@ import type { ReportBadFile } from './stored.ts'
 /** The read-only command that queries a host, with optional ways to get the same answer faster. */
 export type Probe = Command & {
   readonly shortcut?: Shortcut
-  /** If true, `$runbook_login_keys` has the public keys with which this machine can log in, one on each line. Unset if they are unknown. */
+  /**
+   * If true, the command gets the variable `$runbook_login_keys`, which lists the SSH public keys that runbook can log in with,
+   * one per line. The variable is unset if the keys are unknown.
+   */
   readonly needsLoginKeys?: true
   /** A command that blocks until the host's state may have changed, so that polling need not wait for its interval. */
   readonly wake?: readonly string[]
-  /** True if `wake` misses some changes, so that the query is polled as often as one without it. */
+  /** True if the `wake` command does not notice every change. The query is then still polled at the normal interval. */
   readonly isWakePartial?: true
 }
 
@@ -31,54 +34,82 @@ export interface Fact<Answer extends Json = Json> {
   readonly scope: 'host' | 'cluster'
   /** The answer changes by itself, like a clock or free disk space, so it is left out of the plan's digest. */
   readonly volatile?: true
-  /** True if the answer may flip within seconds while the hosts retry something. A fresh plan is not refused for that. */
+  /**
+   * True if the answer can flip back and forth within seconds, as while swarm keeps restarting a task. Such a change does not
+   * invalidate a plan that was just made.
+   */
   readonly flickers?: true
   /** True if the command returns immediately and so needs no timeout. A timeout would cost the host two extra processes. */
   readonly quick?: true
   /** Time limit of a query that does much work. Defaults to 30 seconds. */
   readonly timeoutSeconds?: number
-  /** True if each query uses something up on the host, such as a login session. A wait then polls it less and less often. */
+  /** True if each query consumes a resource on the host, such as a login session. Polling then uses growing intervals. */
   readonly costly?: true
-  /** Set if the query takes its whole time limit to find that nobody answers. The plans of one repair then share that answer. */
+  /**
+   * Set for a query that needs its whole timeout to detect that its target does not respond. `runbook repair` makes several plans
+   * in a row, so it caches a "no response" result instead of waiting again.
+   */
   readonly silence?: {
     isShownBy(answer: Answer, args: Json | undefined): boolean
-    /** True if the command that depends on the silence listens once more, and refuses if it is broken. */
+    /** True if the step's own command repeats the test and refuses on a response, so a cached "no response" is safe to use. */
     readonly isCheckedByCommand?: true
   }
   /** For each field of the query's result, a shell command that extracts it. Shown to operators who run a plan by hand. */
   readonly picks?: { readonly [pick: string]: string }
-  /** The error message by which the command says that its picks are empty. A `--format bash` script then goes on. */
+  /** The error message that the command prints if the value is empty. A plan exported with `--format bash` ignores this error. */
   readonly emptyIfSays?: string
   /** Names what is being waited for in progress messages, such as 'UCP on m2'. */
   subject?(args: Json | undefined, host: HostName): string
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
   reason?(answer: Answer | null, host: HostName): string | undefined
-  /** True if a `waitFor` that fails shows what the query has printed. That is no part of the answer, which plans store. */
+  /**
+   * True if a failed `waitFor` step shows the command's raw output. The output is kept out of the parsed answer, because answers
+   * are stored in plans.
+   */
   readonly showsOutput?: true
-  /** Names the cause if a failing check of this fact cannot come to pass by itself, given the answers read with it. A wait then ends. */
+  /**
+   * Called while a step waits for a check. If the hosts' answers show that the check will never pass by itself, returns the
+   * reason, which ends the wait early.
+   */
   findDeadEnd?(check: Check, facts: Facts, hosts: readonly HostName[]): string | undefined
-  /** True if this answer is a setting, which only a command can turn into the expected one. A step then acts without waiting for it. */
+  /**
+   * True if this answer comes from a setting, and so will not change to the expected value until a command changes it. The step
+   * then runs its commands right away, instead of first waiting for the check to pass.
+   */
   isSettled?(answer: Answer | null, expected: Json): boolean
-  /** Lists the further queries that `findDeadEnd` needs. A wait that lasts reads them now and then. */
+  /** Lists the extra queries that `findDeadEnd` needs. They are sent periodically during a long wait. */
   listCauseQueries?(hosts: readonly HostName[]): readonly FactRef[]
-  /** True if a failing precondition on this fact shows work that a step may have left running, and that ends by itself. */
+  /**
+   * True if this query detects a background process that a step may have left running, and that will end by itself. A resumed
+   * step waits for that process before it counts as done.
+   */
   readonly showsWork?: true
-  /** True if a step that ends by waiting for this fact is not done before that wait has passed, even if its goal holds. */
+  /**
+   * True if a step's final wait for this query is what proves that the step succeeded. A resumed step then repeats that wait,
+   * even if the host already appears to be in the desired state.
+   */
   readonly verifiesStepSuccess?: true
-  /** True if the answer can be wrong for some seconds after a change elsewhere. A failing precondition then gets time to pass. */
+  /**
+   * True if the answer can be out of date for some seconds after a change elsewhere. A step then waits briefly for a failing
+   * precondition on this query, instead of failing at once.
+   */
   readonly lags?: true
   /**
-   * Set if the answer's form is a guess, on which neither data nor a quorum rests. If a step's commands succeed, and its goal
-   * lacks only such answers, the step prints this line and is done.
+   * Set if we had to guess the format of the command's output, and neither data nor a quorum depends on the answer. If a step's
+   * commands succeed and only checks of this kind fail afterwards, the step prints this warning and counts as done.
    */
   readonly warningIfUnmet?: string
   /**
-   * Returns the answer as a saved plan stores it: without a part of a host's file, or a digest from which that could be guessed.
-   * A value that one of the plan's checks expects must stay, so that each check gives the same result.
+   * Redacts an answer before it is stored in a saved plan. Removes the content of a host's file, and any digest from which that
+   * content could be guessed. A value that one of the plan's checks expects must be kept, so that the check's result stays the
+   * same.
    */
   conceal?(answer: Answer, expected: readonly Json[]): Json
   probe(args: Json | undefined): Probe
-  /** Lets the queries to one host share commands. Returns for each the arguments of a query whose output answers it too. */
+  /**
+   * Batches several queries to the same host into fewer commands. Takes the arguments of all queries, and returns for each query
+   * the arguments of the combined query whose output contains its answer.
+   */
   combineQueryArgs?(allArgs: readonly Json[]): readonly Json[]
   /**
    * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,
@@ -106,8 +137,8 @@ export interface Fact<Answer extends Json = Json> {
 export type Facts = ReadonlyMap<string, Json>
 
 /**
- * True in the first pass of planning, which only finds out what to ask and which secrets are needed. A planner then assumes
- * the case that needs the most.
+ * True in the first planning pass, before any host has answered. That pass only collects the queries and secrets that will be
+ * needed, so a planner should assume the case that needs the most of them.
  */
 export function isBeforeFirstQuery(facts: Facts): boolean {
   return facts.size === 0
@@ -128,7 +159,7 @@ export function factQuery<Answer extends Json>(
   return { fact: fact.name, host, ...(args !== undefined && { args }) }
 }
 
-/** Compares the name of a fact with names that the compiler checks. */
+/** True if `name` is one of `names`. Unlike a plain string comparison, this lets TypeScript catch a misspelled query name. */
 export function isFact(name: string | undefined, ...names: readonly FactName[]): boolean {
   return names.some(known => known === name)
 }
@@ -153,5 +184,5 @@ export function factKey({ fact, host, args }: FactRef): string {
   return key
 }
 
-/** Caches keys, which are needed very often: a map finds the same string faster than an equal one. */
+/** Caches the keys, because they are needed very often. A Map lookup is faster with the same string instance than with a copy. */
 const lastKeyByArgs = new WeakMap<object, Pick<FactRef, 'fact' | 'host'> & { json: string; key: string }>()

@@ -1,2 +1,2 @@
-/** Begins the line in which a script on a host says why it fails. A failure's message shows that in place of the exit code. */
+/** A script on a host prints a line with this prefix to say why it failed. runbook shows that reason, not the exit code. */
 export const CAUSE_PREFIX = 'runbook: cause: '

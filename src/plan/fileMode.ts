@@ -2,7 +2,10 @@ import type { Op } from './step.ts'
 
 export type FileMode = Pick<Extract<Op, { write: string }>, 'mode' | 'oldMode'>
 
-/** Returns the word from which a host chooses a file's mode when it writes it (`hosts/agent/chooseMode.sh`), such as 'keep:0644'. */
+/**
+ * Formats the mode argument for the script that writes a file on a host (`hosts/agent/chooseMode.sh`). For example, 'keep:0644'
+ * means that an existing file keeps its mode, and a new file gets 0644.
+ */
 export function formatModeForHost({ mode, oldMode }: FileMode): string {
   return oldMode === undefined ? mode : `${oldMode}:${mode}`
 }
@@ -12,7 +15,7 @@ export function isClosedToOthers(mode: string): boolean {
   return mode.endsWith('0')
 }
 
-/** Chooses as a host does from a word of `formatModeForHost`. */
+/** Returns the mode that a written file gets, given an argument such as 'keep:0644'. Mirrors `hosts/agent/chooseMode.sh`. */
 export function chooseMode(word: string, existing: string | undefined): string {
   const [rule = '', newMode] = word.split(':')
   if (newMode === undefined) return word

@@ -1,4 +1,7 @@
-/** An error, warning or note about a playbook, a plan or the state of a host. A stored one may have a code of another version. */
+/**
+ * An error, warning or note about a playbook, a plan or the state of a host. The code is typed as any string, because the message
+ * may have been saved by another version of runbook.
+ */
 export interface StoredFinding<Code extends string = string> {
   /** A code such as 'RB0312', never reused. `runbook explain RB0312` prints its page. */
   readonly code: Code
@@ -8,14 +11,14 @@ export interface StoredFinding<Code extends string = string> {
   readonly path: readonly (string | number)[]
   readonly help?: string
   readonly host?: string
-  /** The id of the step that this finding forbids. */
+  /** The id of the step that must not run because of this problem. */
   readonly step?: string
-  /** The hosts of which the user must name one before the plan may run. */
+  /** Hosts among which the user must choose before the plan may run, such as the replicas whose data a recovery could keep. */
   readonly candidates?: readonly string[]
-  /** The volume or query that the finding is about, and its host. An entry under `accept` may name each. */
+  /** The volume or query that the problem concerns, and its host. An `accept:` entry in the playbook can be limited to these. */
   readonly data?: { readonly volume?: string; readonly query?: string; readonly host: string }
-  /** The backup set thanks to which this finding is no error. */
+  /** Set if a recent backup exists, which keeps this message from being an error. The value is the backup's name. */
   readonly reliesOnBackup?: string
-  /** Set on a warning that `apply` would treat as an error. */
+  /** Set on a warning that puts the cluster at risk. `runbook apply` would usually report the same problem as an error. */
   readonly isRisk?: true
 }

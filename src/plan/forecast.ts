@@ -209,7 +209,8 @@ function forecastBySkipConditions(
 ): StepForecast['will'] {
   const { onlyFor: skipConditions } = step
   if (skipConditions === undefined) return 'run'
-  // A step is skipped if its goal holds, too. So the same code can forecast both.
+  // A step is skipped if its skip conditions pass, just as it is if its `goal` checks pass. So treat the conditions as the goal,
+  // and reuse the code that predicts whether a goal is met.
   const withConditionsAsGoal: Step = { ...step, kind: 'step.command', goal: skipConditions }
   const stepsWithUnknownEffect = effectTracker.applyEarlierEffects(withConditionsAsGoal, expectedFacts)
   const { will } = forecastIfStepHasWork(withConditionsAsGoal, expectedFacts, partlyKnownKeys)

@@ -1,7 +1,7 @@
 export const HIDDEN_SPACE_HELP =
   'a no-break or invisible space stands in this line, as in text copied from a web page: type it anew'
 
-/** True if the line with the offset `start` has such a space. */
+/** True if the line that contains the offset `start` has a no-break or invisible space. */
 export function hasHiddenSpace(text: string, start: number): boolean {
   const line = text.slice(text.lastIndexOf('\n', start - 1) + 1).split('\n', 1)
   return /[\u00A0\u2000-\u200D\u202F\u3000\uFEFF]/.test(line.join())

@@ -1,11 +1,11 @@
-/** The request of an `http` step, and the rules that hold for it on a host and on the controller alike. */
+/** Helpers for the request of an `http` step. They apply whether a host or runbook's own machine sends the request. */
 import type { Op, Value } from './step.ts'
 
 export type RequestOp = Extract<Op, { request: unknown }>
 export type HttpRequest = RequestOp['request']
 
 export const MAX_ANSWER_BYTES = 1024 * 1024
-/** How much of an unexpected answer is shown. */
+/** Maximum number of characters of an unexpected HTTP response that an error message shows. */
 export const MAX_SHOWN_CHARS = 2000
 
 /** How a request has failed. Only after `notSent` is it certain that the server has not acted. */
@@ -28,13 +28,16 @@ export function isHttpUrl(text: string): boolean {
   return /^https?:\/\/[^\s/?#@\\]+(?:[/?#]\S*)?$/.test(text) && URL.canParse(text)
 }
 
-/** True if a secret gives the server. The path is then a secret too, as in the URL of a webhook. */
+/** True if the URL's server part comes from a secret. The path is then treated as secret too, as for a webhook URL. */
 export function beginsWithSecret(url: Value): boolean {
   if (typeof url === 'string') return false
   return 'join' in url ? beginsWithSecret(url.join[0] ?? '') : 'secret' in url
 }
 
-/** Splits a URL after its server, so that the rest is guarded like any path: an empty id must not turn `/items/ID` into `/items/`. */
+/**
+ * Splits a URL into its server part and its path, so that the path can be validated like a file path. For example, an empty id
+ * must not turn `/items/ID` into `/items/`.
+ */
 export function splitUrl(url: Value): readonly [start: Value, rest: Value] {
   if (typeof url === 'string' || !('join' in url)) return [url, '']
   const [first = '', ...others] = url.join

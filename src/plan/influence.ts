@@ -147,7 +147,7 @@ function compareResult(result: Effects['knownPathStates'][number], path: string,
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // The field `same` compares a file with secret content. Planning cannot read secrets, so the result is uncertain ('may').
+    // The field `same` says whether a file matches a secret. Secrets are not read during planning, so the result is uncertain.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'

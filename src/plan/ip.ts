@@ -38,10 +38,13 @@ export function isSameNetwork(a: string, b: string, prefixBits: number): boolean
   return first.match(second, prefixBits)
 }
 
-/** The metadata services of AWS and Google Cloud over IPv6, and of Alibaba Cloud, which lie outside the link-local ranges. */
+/** Cloud metadata addresses that are outside the link-local ranges: AWS (IPv6), Google Cloud (IPv6) and Alibaba Cloud. */
 const METADATA_ADDRESSES = ['fd00:ec2::254', 'fd20:ce::254', '100.100.100.200']
 
-/** Also true for such an IPv4 address inside an IPv6 one, whether it is mapped or translated (RFC 6052). */
+/**
+ * True for a link-local or cloud metadata address. Also detects an IPv4 address that is embedded in an IPv6 address, either
+ * IPv4-mapped or translated (RFC 6052).
+ */
 export function isLinkLocalOrMetadata(text: string): boolean {
   const [address = ''] = text.split('%')
   const ip = parseIp(address)

@@ -1,20 +1,20 @@
-/** Limits of plans. Those on what a playbook expands to are far above real use, and below the point where memory runs out. */
+/** Size and time limits. The size limits are far above what real playbooks need, but too low to exhaust the memory. */
 
-/** Number of a playbook's custom steps, counted once for each host and loop item. */
+/** Maximum number of user-written steps in a playbook. A step counts once for each host and loop item. */
 export const MAX_STEPS = 200_000
-/** Including a file (`uses`) costs as much time as this number of steps, and counts as such. */
+/** Each included file (`uses`) counts as this many steps towards `MAX_STEPS`, because it takes as long to process. */
 export const STEPS_PER_INCLUDE = 20
 /** Size of the result of one expression, or of one text with expressions. */
 export const MAX_VALUE_MB = 32
-/** Size of all commands, checks and file contents of a playbook's custom steps. */
+/** Maximum total size of the commands, checks and file contents in a playbook's user-written steps. */
 export const MAX_STEPS_MB = 400
 /** Number of list items that one expression may make or go through. */
 export const MAX_EXPRESSION_ITEMS = 5_000_000
 
-/** Time for which the work of a backup or restore may stand still. It may take any time while it moves data. */
+/** A backup or restore times out after this long without progress. While data is flowing, there is no time limit. */
 export const STALL_SECONDS = 12 * 3600
 
-/** Thirty days leave enough time to get a new certificate signed or to buy a licence. */
+/** Warn 30 days before an expiry, which leaves enough time to get a new certificate signed or to buy a licence. */
 const EXPIRY_WARNING_MS = 30 * 86_400_000
 
 /** The times in ISO format between which a certificate or a licence is valid. The start is not always known. */

@@ -1,18 +1,18 @@
 import { sha256Hex } from './canonical.ts'
 import type { HostName } from './step.ts'
 
-/** A member of a cluster, as the hosts' record and backup sets have it. */
+/** A machine of the cluster, as stored in backups and in the cluster description that the hosts keep. */
 export interface Machine {
   readonly name: HostName
-  /** Empty if it is not known, as of a host that an earlier version has recorded. */
+  /** Empty if unknown, as for a host that was recorded by an older version of runbook. */
   readonly address: string
   readonly port: number
-  /** Built-in roles, and `service:NAME`. A replica's host does not count as a worker. */
+  /** Roles such as 'manager', or `service:NAME` for a user-defined service. A DTR replica's host is not listed as 'worker'. */
   readonly roles: readonly string[]
   readonly replicaId?: string
-  /** Its other IP addresses, by which a swarm may know it. */
+  /** The machine's other IP addresses. The swarm may list the machine under one of these instead of `address`. */
   readonly addresses?: readonly string[]
-  /** Its SSH user and jump host. Absent in the records and backup sets of version 0.6.0. */
+  /** The machine's SSH user and jump host. Absent in data that was written by version 0.6.0. */
   readonly login?: { readonly user: string; readonly jump?: HostName }
 }
 

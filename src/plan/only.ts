@@ -6,12 +6,18 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
-/** True for a custom step of a declared procedure. That it is due does not mean that the hosts have drifted. */
+/**
+ * True for a user-written step in a playbook that is marked as a `procedure`. Such a playbook describes a task to carry out, not
+ * a desired state, so its pending steps are not reported as drift.
+ */
 export function isPartOfProcedure({ procedure }: Pick<Plan, 'procedure'>, step: Pick<Step, 'kind'>): boolean {
   return procedure === true && comesFromPlaybook(step)
 }
 
-/** True if a selection keeps the steps of products, which have neither names nor tags in the playbook. */
+/**
+ * True if the built-in steps are selected. They have no names or tags in the playbook, so selecting steps by name or by a
+ * specific tag excludes them.
+ */
 export function selectsUntaggedBuiltInSteps({
   steps,
   startAt,

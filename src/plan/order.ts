@@ -42,7 +42,7 @@ export function listAffectedHosts(step: Step): readonly HostName[] {
   return [...listStepHosts(step), ...step.goal.map(check => check.host)]
 }
 
-/** Returns the host that an op names in place of its step's host. */
+/** Returns the host on which an operation runs, if the operation overrides its step's host. */
 function getOpHost(op: Op): HostName | undefined {
   return 'await' in op || 'ask' in op ? undefined : op.on
 }

@@ -3,7 +3,10 @@ import type { Facts } from './fact.ts'
 import { BE_SKIPPED, forecastPlan, type StepForecast } from './forecast.ts'
 import type { Plan, Step, StepId } from './step.ts'
 
-/** Serializes what a step does and where. Its title and its place among other steps change when a step is added. */
+/**
+ * Serializes what a step does and on which host, for comparing two plans. The step's title and ordering are omitted, because they
+ * can change merely because another step was added.
+ */
 export function serializeWork(step: Step, { hosts }: Plan): string {
   const { title: _title, section: _section, needs: _needs, beside: _parallel, takes: _time, ...rest } = step
   const { mayFollow: _effectsOfEarlierSteps, ...work } = rest
@@ -30,7 +33,7 @@ export function comparePendingWork(
   const shownAsDone = new Set(shown.flatMap(({ step, will }) => (will === BE_SKIPPED ? step : [])))
   const willRun = new Set(forecast.flatMap(({ step, will }) => (will === 'run' ? step : [])))
   const isUndone = (id: StepId): boolean => shownAsDone.has(id) && willRun.has(id)
-  // The usual case needs no comparison step by step, which is slow for large plans.
+  // Fast path: usually both plans have identical steps. Comparing them one by one would be slow for a large plan.
   if (digest(approved.steps) === digest(current.steps))
     return approved.steps.flatMap(step => (isUndone(step.id) ? { how: 'undone', step } : []))
   const before = mapPendingStepsToPredecessors(approved, forecast)
@@ -39,7 +42,8 @@ export function comparePendingWork(
     const [old, fresh] = [before.get(id), now.get(id)]
     if (isUndone(id)) return 'undone'
     if (!old || !fresh) return old ? 'dropped' : 'added'
-    // A note may cease to apply by itself, such as one on an update that the hosts have finished meanwhile.
+    // Only a new note counts as a change. An old note can disappear harmlessly, as when the hosts have finished an update that
+    // the note mentioned.
     const hasNewNote = fresh.step.notes?.some(note => !old.step.notes?.includes(note)) === true
     const serialize = ({ notes: _notes, ...step }: Step, plan: Plan): string => serializeWork(step, plan)
     if (hasNewNote || serialize(old.step, approved) !== serialize(fresh.step, current)) return 'changed'
@@ -54,7 +58,7 @@ export function comparePendingWork(
   })
 }
 
-/** Returns the steps that may have work to do, each with the others of them that it waits for, directly or not. */
+/** Maps each step that may have work to do to the other such steps that it depends on, directly or indirectly. */
 function mapPendingStepsToPredecessors({ steps }: Plan, forecast: readonly StepForecast[]) {
   const idsThatMayRun = new Set(forecast.filter(({ will }) => will !== BE_SKIPPED).map(({ step }) => step))
   const pending = new Map<StepId, { readonly step: Step; readonly predecessors: ReadonlySet<StepId> }>()

@@ -1,11 +1,11 @@
 import type { Value } from './step.ts'
 
-/** The tag by which `--skip-tags` leaves out the placeholders that an import has written. */
+/** `runbook import` writes a placeholder step with this tag for each task that it cannot convert. `--skip-tags` can skip them. */
 export const PLACEHOLDER_TAG = 'unconverted'
 
 const MESSAGE = 'this task was not translated from Ansible'
 
-/** The command of a placeholder. It fails, so that no way of running a plan can take the task for done. */
+/** The command of a placeholder for an unconverted Ansible task. It always fails, so the task can never be mistaken for done. */
 export const PLACEHOLDER_ARGV = ['false', MESSAGE] as const
 
 export function isPlaceholderCommand(argv: readonly Value[]): boolean {

@@ -1,7 +1,7 @@
-// The lines by which a captured command reports on standard error while it runs.
+// Status lines that a backup command can print on standard error while runbook streams its standard output to the backup store.
 
-/** Says that the command still works, although it prints nothing. */
+/** A heartbeat: the command is still working, although it is producing no data. */
 export const WORKING_LINE = 'runbook-still-works'
 
-/** Begins a line with an error of the store, which is shown at once. */
+/** The prefix of a line that reports an error of the backup store. runbook shows such a line immediately. */
 export const STORE_ERROR_PREFIX = 'store error: '

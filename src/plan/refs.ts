@@ -18,7 +18,7 @@ export function uniqueQueries(queries: readonly FactRef[]): readonly FactRef[] {
   return [...byKey.values()]
 }
 
-/** Returns the step with each of its checks replaced, those that its ops await included. */
+/** Returns a copy of the step with `replace` applied to every check, including the checks inside wait operations. */
 export function mapChecks(step: Step, replace: (check: Check) => Check): Step {
   const mapAll = <C extends Check>(checks: readonly C[]) =>
     checks.map(check => ({ ...check, ...replace(check) }))

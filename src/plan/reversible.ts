@@ -10,13 +10,16 @@ export function isUndo({ id }: Step): boolean {
   return id.startsWith('undo:')
 }
 
-/** True if a rollback passes over the step: it only waits or asks, or it is a cleanup, whose effect is to stay. */
+/**
+ * True if a rollback skips this step. That applies to steps that only wait or prompt, and to cleanup steps (`rescue`, `always`),
+ * whose effects should remain.
+ */
 export function isKeptByRollback({ run, kind, cleanup, undo }: Step): boolean {
   const onlyWaits = undo === undefined && run.every(op => 'await' in op || 'ask' in op)
   return onlyWaits || PASSIVE_STEP_KINDS.includes(kind) || cleanup !== undefined
 }
 
-/** True if a rollback ends at this step once the step has begun. The plan and the rollback both ask here. */
+/** True if a rollback cannot go back past this step once it has started. Used by both the plan display and the rollback. */
 export function stopsRollback(step: Step): boolean {
   return step.undo === undefined && !isKeptByRollback(step)
 }
@@ -27,15 +30,15 @@ export function listDeletions({ run }: Pick<Step, 'run'>): readonly string[] {
   return [...deletions]
 }
 
-/** Every plan's steps pass through here. */
+/** Marks a step as irreversible if one of its commands deletes data. Applied to every step of every plan. */
 export function withIrreversibleRiskIfDeleting(step: Step): Step {
   if (step.risk === 'irreversible' || listDeletions(step).length === 0) return step
-  // A step has one risk, so `interrupts` keeps the former one.
+  // `risk` holds a single value, which is overwritten below. Set `interrupts` to remember that the step also causes downtime.
   const keptInterruption = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }
   return { ...step, ...keptInterruption, risk: 'irreversible', inferredRisk: true }
 }
 
-/** True if nothing takes back all that the step does. An undo brings no deleted data back. */
+/** True for a step marked irreversible that has no undo or that deletes data. Even an undo cannot bring deleted data back. */
 export function cannotBeUndone(step: Step): boolean {
   return step.risk === 'irreversible' && (step.undo === undefined || listDeletions(step).length > 0)
 }

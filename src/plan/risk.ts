@@ -1,8 +1,11 @@
-// A step's risk, as the screens, the approval rules and `ci check` judge it.
+// Rates a step's risk. The plan display, the approval rules and `runbook ci check` all use this rating.
 import type { StepDescriber } from './kind.ts'
 import type { Risk, Step } from './step.ts'
 
-/** True if a step interrupts a service. The step may say so, or the page of its kind, which also covers plans that were saved earlier. */
+/**
+ * True if a step causes downtime. This is declared either on the step itself or in the help text for its type of step. The help
+ * text also covers steps in plans that were saved earlier.
+ */
 export function isInterrupting(step: Step, describer: StepDescriber | undefined): boolean {
   const declaresInterruption = step.risk === 'interrupts' || didInterruptBeforeRiskWasRaised(step)
   return declaresInterruption || describer?.interruption(step) !== undefined

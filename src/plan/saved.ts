@@ -57,10 +57,10 @@ export interface SavedPlan {
   readonly seen?: { readonly at: string }
   /** For an offline plan: the playbook that is assumed to be applied already. Without it, the hosts count as empty. */
   readonly after?: string
-  /** How the playbook differs from that of `after`, in words. */
+  /** For an offline plan: describes how the playbook differs from the already applied playbook (`after`). */
   readonly edit?: string
   readonly rehearsed?: RehearsalResult
-  /** Absent in plans of older versions. */
+  /** A summary of the cluster, for display. Absent in plans that were saved by older versions. */
   readonly overview?: ClusterOverview
 }
 

@@ -14,7 +14,7 @@ export const ENCODERS: { readonly [name in Encoding]: (text: string) => string }
   shell: quote,
 }
 
-/** Returns a value that is encoded when the run reads it. */
+/** Wraps a value that is resolved at run time, such as a secret, so that it is encoded after it has been resolved. */
 export function withEncoding(value: Value, encoding: Encoding | 'json'): Value {
   return encoding === 'json' ? { json: value } : { encoded: value, as: encoding }
 }

@@ -10,7 +10,10 @@ export function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name)
 }
 
-/** True if plans and reports hide the value of an input or `--set`. Fewer names match, since reviewers must see the rest. */
+/**
+ * True if plans and reports should hide the value of an input or `--set` variable with this name. This matches fewer names than
+ * `isSecretName`, because reviewers need to see all values that are not secret.
+ */
 export function isSecretInputName(name: string): boolean {
   return /(password|passwd|passphrase|secret|token|api_?key)$/i.test(name)
 }

@@ -3,9 +3,9 @@ import type { Json } from './step.ts'
 
 /**
  * Glob patterns that let a host's shell decide whether a check passes, which saves a round trip.
- * The shell joins the result of the check's command as `CODE|STDOUT|FIRST LINE OF STDERR`, without trailing newlines,
- * and matches the patterns against that text. If none matches, the sequence ends, and runbook reads the result itself.
- * A test ensures that they agree with runbook's own parser.
+ * The shell formats the result of the check's command as `CODE|STDOUT|FIRST LINE OF STDERR`, without trailing newlines, and
+ * matches the patterns against that text. If no pattern matches, the host stops and runbook parses the result itself.
+ * A test ensures that the patterns agree with runbook's parser.
  */
 export interface ShellCheck {
   /** A glob pattern that matches the command's result only if the check passes. */
@@ -35,13 +35,16 @@ export function escapeGlob(text: string): string | undefined {
   return /[\\\u0000]/.test(text) ? undefined : text.replaceAll(/[*?[]/g, char => `[${char}]`)
 }
 
-/** Matches a value of a check: any text by `wildcard` if it is absent. Returns undefined for text that cannot be matched. */
+/**
+ * Returns a glob pattern that matches an expected value, or `wildcard` if no particular value is expected. Returns undefined if
+ * the value cannot be expressed as a glob.
+ */
 export function globForValue(value: Json | undefined, wildcard: string): string | undefined {
   if (value === undefined) return wildcard
   return typeof value === 'string' || typeof value === 'number' ? escapeGlob(String(value)) : undefined
 }
 
-/** Joins the parts of the pattern `holds`. Returns undefined if one of them cannot be matched. */
+/** Concatenates `parts` into the glob pattern for a passing check. Returns undefined if any part is undefined. */
 export function joinShellCheck(
   parts: readonly (string | undefined)[],
   known: readonly string[],
@@ -49,7 +52,7 @@ export function joinShellCheck(
   return parts.includes(undefined) ? undefined : { holds: parts.join(''), known }
 }
 
-/** Returns the members of a check's expectation, unless it has others than these. */
+/** Returns a check's expected value as an object with the given keys. Returns undefined if the value has any other key. */
 export function pickExpected<Name extends string>(
   expected: Json,
   ...names: readonly Name[]

@@ -9,9 +9,9 @@ export interface HttpResponse {
 }
 
 interface ShortcutContext {
-  /** The lines that the `curl` command printed before the first response. */
+  /** Any output that the `curl` wrapper command printed before the first HTTP response. */
   readonly preface: string
-  /** The variables of the query's command, with the values of secrets. */
+  /** The environment variables of the query's command, with secrets resolved to their values. */
   readonly env: { readonly [name: string]: string }
 }
 
@@ -23,13 +23,16 @@ interface ShortcutContext {
 export interface Shortcut {
   /** A command that passes further arguments on to curl. It fails on a host that cannot make these requests. */
   readonly curl: readonly string[]
-  /** Empty if the `curl` command adds URLs that only the host knows. `convertResponsesToExit` then gets all responses. */
+  /**
+   * The URLs to request. Empty if the `curl` wrapper command works out the URLs on the host. In that case,
+   * `convertResponsesToExit` receives all responses.
+   */
   readonly urls: readonly string[]
   /** Number of queries that must share the `curl` command for it to be faster. Defaults to 1. */
   readonly minQueriesPerBatch?: number
-  /** True if the `curl` command needs none of the query's variables, so that queries with different ones can share it. */
+  /** True if the `curl` command ignores the query's environment, so that queries with different environments can be batched. */
   readonly canBatchAcrossEnvs?: true
-  /** Converts the HTTP responses to the output of the query's command. Returns undefined to have that command run instead. */
+  /** Converts the HTTP responses to what the query's command would print. Returns undefined to fall back to that command. */
   convertResponsesToExit(responses: readonly HttpResponse[], context: ShortcutContext): Exit | undefined
   /** Builds the query's result when curl's wrapper script printed a message instead of HTTP responses. */
   convertPlainOutputToExit?(stdout: string): Exit | undefined

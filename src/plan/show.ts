@@ -43,7 +43,7 @@ export function showCommand(command: Command): string {
   return showCommandToType({ ...command, argv: withScriptAsWritten(command.argv) })
 }
 
-/** Also shows the text by which a user's script checks its pipes. */
+/** Like `showCommand`, but keeps the code that runbook inserts into a user's script to detect failures in pipelines. */
 export function showCommandToType(command: Command): string {
   const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showArgument(value)}`)
   const line = [...env, ...command.argv.map(showArgument)].join(' ')

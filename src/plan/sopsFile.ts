@@ -1,5 +1,5 @@
 /**
- * The values of a file in SOPS' format, and the secret references that name them. Its keys are plain, and its values encrypted.
+ * Handles files encrypted with SOPS, in which the keys are plain text and the values are encrypted.
  * @see https://getsops.io/docs/#encryption-protocol
  */
 import { sha256Hex } from './canonical.ts'
@@ -8,8 +8,8 @@ import { mapValues } from './collections.ts'
 import type { Json } from './step.ts'
 
 /**
- * A reference has the file, the keys that lead to a value, its type unless it is a text, and a digest of its ciphertext,
- * so that a plan changes with the value.
+ * Matches a reference to a value in a SOPS file: `sops:FILE#KEYS:TYPE~DIGEST`. `:TYPE` is omitted for a string.
+ * The digest is that of the ciphertext, so that a plan changes whenever the encrypted value does.
  */
 export const SOPS_REFERENCE = /^sops:(.+)#([^#:]*)(?::(\w+))?~[0-9a-f]{32}$/
 
@@ -19,7 +19,10 @@ export function buildSopsReference(file: string, name: string, ciphertext: strin
   return `sops:${file}#${name}${typeSuffix}~${sha256Hex(ciphertext).slice(0, 32)}`
 }
 
-/** True for an encrypted number or boolean. It can be printed as any secret, but a test of it must not treat it as a text. */
+/**
+ * True if the reference points to an encrypted number or boolean. The value can be inserted into text like any other secret, but
+ * a condition must not assume that it is a string.
+ */
 export function isEncryptedNonText(reference: string): boolean {
   return SOPS_REFERENCE.exec(reference)?.[3] !== undefined
 }
@@ -33,7 +36,7 @@ export function formatSecretExpression(reference: string): string {
   return `\${{ secret(${JSON.stringify(reference)}) }}`
 }
 
-/** Returns the reference of a variable that comes from a SOPS file. */
+/** Extracts the reference from a value of the form `${{ secret("sops:…") }}`. Returns undefined for any other value. */
 export function findSopsReference(value: unknown): string | undefined {
   const [, quoted] = /^\$\{\{ secret\(("sops:(?:[^"\\]|\\["\\])+")\) \}\}$/.exec(String(value)) ?? []
   const reference = quoted === undefined ? '' : (JSON.parse(quoted) as string)
@@ -56,7 +59,10 @@ export function nameValue(keys: readonly (string | number)[]): string {
   return keys.map(key => String(key).replaceAll(/[%.:#"\\\0-\x1f]/g, escape)).join('.')
 }
 
-/** Replaces each scalar of a tree. Comments in lists, which SOPS encrypts as items, are left out, as they are when it decrypts. */
+/**
+ * Applies `replace` to each scalar in a SOPS document. SOPS stores a comment inside a list as an encrypted list item. Such items
+ * are dropped here, as SOPS does when it decrypts.
+ */
 export function mapScalars(
   tree: Json,
   replace: (value: Json, keys: readonly (string | number)[]) => Json,

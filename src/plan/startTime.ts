@@ -1,6 +1,6 @@
 /**
- * The start time of a run, as a value of custom steps. A plan has a placeholder such as `@START-YYYYMMDD@`, so it is the
- * same whenever it is made. The run fills in the time from its id.
+ * Lets user-written steps use the start time of the run. A plan must not depend on when it was made, so it contains a placeholder
+ * such as `@START-YYYYMMDD@`. The run replaces the placeholder with the timestamp in the run's id.
  */
 import type { Plan, Step } from './step.ts'
 import { comesFromPlaybook } from './only.ts'
@@ -22,7 +22,7 @@ export function parseIdTime(id: string): number {
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || 0
 }
 
-/** Fills in the start time of a run. A plan that continues a run has it already. */
+/** Replaces the start time placeholders in a plan. A plan that continues an earlier run uses the start time of the first run. */
 export function withStartTime(plan: Plan, runId: string): Plan {
   const hasPlaceholder = listStartTimeFormats(JSON.stringify(plan.steps.filter(comesFromPlaybook))).length > 0
   return hasPlaceholder ? { ...plan, steps: fillStartTime(plan.steps, plan.continues?.first ?? runId) } : plan
@@ -30,7 +30,7 @@ export function withStartTime(plan: Plan, runId: string): Plan {
 
 export function fillStartTime(steps: readonly Step[], runId: string): readonly Step[] {
   const time = new Date(parseIdTime(runId)).toISOString()
-  // Each part of a format stands where this pattern has it.
+  // A token such as 'MM' has the same offset in this template as its digits have in the ISO timestamp.
   const fillPart = (part: string): string =>
     time.slice('YYYY-MM-DD hh:mm:ss'.indexOf(part)).slice(0, part.length)
   const filled = JSON.stringify(steps).replaceAll(PLACEHOLDER, (_, format: string) =>

@@ -33,11 +33,12 @@ export interface Precondition extends Check {
 /**
  * A string in a plan, either literal or resolved just before use. Resolved values are never stored.
  * - `secret`: a reference such as `env:NAME`, resolved on the machine that runs runbook.
- * - `fact`: read from a host. `pick` is a dotted path into the answer. `default` replaces a value that is empty, false or missing.
+ * - `fact`: read from a host. `pick` is a dotted path into the answer. `default` replaces an empty, false or missing value.
  * - `file`: the content of a file next to the playbook, pinned by its digest.
- * - `run: 'answer'`: the operator's answer to the step's question, as JSON.
- * - `join`: the concatenation of its parts. `json` and `encoded`: a value with a secret, as a quoted JSON string or in another encoding.
- * - `run`: the id of the current run, the id of the first run that it continues (or else its own), or who has started it.
+ * - `join`: the concatenation of its parts.
+ * - `json`, `encoded`: a value that contains a secret, converted to a quoted JSON string or to another encoding.
+ * - `run`: 'id' is this run's id, and 'first' is the id of the original run that this run continues (by default its own id).
+ *   'operator' is the user who started the run, and 'answer' is the user's answer to the step's prompt, as JSON.
  */
 export type Value =
   | string
@@ -54,13 +55,13 @@ export interface Command {
   readonly argv: readonly Value[]
   readonly stdin?: Value
   readonly env?: { readonly [name: string]: Value }
-  /** The data that the command deletes, worded to complete "The plan deletes …". Its step is then irreversible (`reversible.ts`). */
+  /** The data that the command deletes, worded to complete "The plan deletes …". Setting this marks the step as irreversible. */
   readonly deletes?: string
 }
 
 /** A location outside the cluster for large files, such as backups. */
 export type StoreAddress = {
-  /** Backup files are encrypted with the tool `age` for all `recipients` before upload, or without any for `identity`, the private key. */
+  /** Encrypts backups with `age` before upload. If `recipients` is empty, they are encrypted for the private key `identity`. */
   readonly age?: { readonly recipients: readonly string[]; readonly identity: { readonly secret: string } }
 } & (
   | { readonly directory: string }
@@ -76,7 +77,7 @@ export type StoreAddress = {
         readonly accessKey: { readonly secret: string }
         readonly secretKey: { readonly secret: string }
         readonly sessionToken?: { readonly secret: string }
-        /** The authority of the store's certificate. */
+        /** The CA certificate with which to verify the S3 server's TLS certificate. */
         readonly ca?: { readonly file: string; readonly sha256: Digest }
       }
     }
@@ -94,24 +95,23 @@ export interface ArchiveCriteria {
   readonly passphrase?: { readonly secret: string }
 }
 
-/** A file or folder in an archive, or a repository with its blobs in the archive of a registry's storage. */
+/** The part of a backup archive to extract: a file or folder, or one image repository together with its blobs. */
 export type ArchiveSelection = { readonly path: string } | { readonly repository: string }
 
 /**
  * Streams large files between a host and a backup store, through the machine that runs runbook.
  * - keep: uploads the host's file under the name `as`, and records its size and digest.
- * - capture: does the same with a command's output, which needs no room on the host. Nothing is kept unless the command ends
- *   with 0. If its last line on standard error is `count N`, that number is recorded too, as are the codes of its warnings.
+ * - capture: uploads a command's output in the same way, without using disk space on the host. Nothing is stored if the command
+ *   fails. Also records the command's warning codes, and N if its last line on standard error is `count N`.
  * - fetch: downloads a file to the host's path `to`, verifies it, and decrypts it with `passphrase`.
- * - prove: reads the stored files back to verify them, then writes the checksum list `manifest`, which marks the backup as
- * complete.
+ * - prove: reads the stored files back to verify them, then writes the checksum list `manifest`, which marks the backup complete.
  */
 export type Transfer = {
   readonly store: StoreAddress
   readonly on?: HostName
-  /** Time for which a captured command may print nothing. Each request to a host or a bucket has a limit of its own. */
+  /** How long a `capture` command may go without printing anything. Requests to a host or an S3 bucket have separate timeouts. */
   readonly timeoutSeconds: number
-  /** Ends an upload for which nothing was read or sent for this long. A captured command may say that it works (`progressLines.ts`). */
+  /** Aborts an upload after this long without progress. A heartbeat line from a `capture` command counts as progress. */
   readonly stallSeconds?: number
 } & (
   | { readonly keep: string; readonly as: string }
@@ -124,7 +124,10 @@ export type Transfer = {
       readonly passphrase?: { readonly secret: string }
       /** Only this part of a tar archive goes to the host. */
       readonly pick?: ArchiveSelection
-      /** True if an earlier op of the plan has fetched this file. It is fetched again only if the host lacks some of it. */
+      /**
+       * True if an earlier operation has already downloaded this file. It is downloaded again only if the host's copy is
+       * incomplete.
+       */
       readonly reuses?: true
     }
   | {
@@ -147,15 +150,15 @@ export interface FileUpload {
 }
 
 /**
- * Streams the file `relay` of the host `on` through the controller, into its download folder or to the step's host.
- * There it becomes `part`, and `part`.sha256 gets its digest, or the word `there` if `path` has that content already.
- * A later operation must verify the part and move it into place.
+ * Copies the file `relay` from the host `on` to the local download folder, or through the local machine to the step's host.
+ * On that host, the data goes to the temporary file `to.part`, and a later operation must verify it and move it to `to.path`.
+ * The digest goes to `<to.part>.sha256`. If `to.path` already has the same content, that file gets the word `there` instead.
  */
 export interface FileRelay {
   readonly relay: Value
   readonly on?: HostName
   readonly to: 'downloads' | { readonly path: string; readonly part: string }
-  /** Time for which a host may send nothing. */
+  /** The copy times out if a host sends nothing for this long. */
   readonly timeoutSeconds: number
 }
 
@@ -175,8 +178,9 @@ export interface ImageRegistry {
 }
 
 /**
- * Copies all repositories and tags from one registry to another, through the controller. Idempotent, and deletes nothing. Fails
- * if an image cannot be copied or its digest changes. A tag that differs keeps its last push; if that is unknown, the copy fails.
+ * Copies all repositories and tags from one registry to another, through the machine that runs runbook. Idempotent, and deletes
+ * nothing. Fails if an image cannot be copied or its digest changes. If a tag points to different images in the two registries,
+ * the image that was pushed last wins. The copy fails if that order is unknown.
  */
 export interface ImageCopy {
   readonly copy: ImageRegistry
@@ -189,13 +193,13 @@ export interface ImageCopy {
   readonly only?: readonly string[]
   /** Rules such as 'old=new' that rename repositories. The first match wins, and unmatched repositories are skipped. */
   readonly map?: readonly string[]
-  /** True on the way back from the new registry. Rules rename 'new' to 'old', and all patterns refer to names in the target. */
+  /** True when copying back to the old registry. `map` then applies in reverse, and patterns match the old registry's names. */
   readonly reverse?: true
-  /** True if clients may push to the target registry, too. */
+  /** True if clients may already be pushing to the target registry. The tags that they push there are kept. */
   readonly keepNewer?: true
-  /** True if clients will use the target registry under its own name, while the source registry keeps its name. */
+  /** True if clients will switch to the target registry's host name, instead of the target taking over the source's name. */
   readonly changesName?: true
-  /** Tags, such as 'team/app:1.0', for which the old or the new registry's image counts if the last push is unknown. */
+  /** Tags such as 'team/app:1.0' for which the old (or new) registry wins a conflict, if it is unknown which push came last. */
   readonly preferOld?: readonly string[]
   readonly preferNew?: readonly string[]
   /** Repositories that may be copied although they are private in the source registry and public in the target registry. */
@@ -215,9 +219,10 @@ export interface ImageCopy {
  * One operation of a step, such as running a command or writing a file. Its less obvious fields:
  * - `on`: the host to run on, if not the step's own, such as a load balancer.
  * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
- * - `outdatedCode`: the exit code that says that a value read for the command is outdated. It is read anew, and the command repeated.
- * - `isSentOnce`: the op is an HTTP request that is not safe to repeat. Its exit code says whether it may have taken effect.
- * - `oldMode`: if set, `mode` is only that of a new file. An old one keeps its own; 'narrow' closes it if it is open to all users.
+ * - `outdatedCode`: the exit code for stale input. The values taken from hosts are then read again, and the command is retried.
+ * - `isSentOnce`: marks an HTTP request that is not safe to repeat. The exit code says whether it may have taken effect.
+ * - `oldMode`: if set, `mode` applies only to a new file, and an existing file keeps its mode.
+ *   Exception: with 'narrow', a file that is open to all users becomes accessible to its owner only.
  * - `replaces`: the file that a temporary file will replace after validation. Plans show the diff for that file.
  */
 export type Op =
@@ -280,22 +285,22 @@ export interface Step extends Change {
   readonly needs: readonly StepId[]
   readonly requires: readonly Precondition[]
   readonly during: readonly Check[]
-  /** Checks that the forecast assumes to pass after this step, besides its goal: for example, that a member is down. */
+  /** Side effects to assume when predicting later steps, such as that a cluster member is down after this step. */
   readonly afterwards?: readonly Check[]
   readonly risk: Risk
-  /** The services or groups that the step takes down, unless its kind names them: for example 'the web servers, one at a time'. */
+  /** What the step takes down, such as 'the web servers, one at a time'. Not needed if the help text for its `kind` says so. */
   readonly interrupts?: readonly string[]
-  /** The groups or services that the step's undo takes down, such as a service that the step creates. */
+  /** The services that go down when this step is rolled back, such as a service that the step has created. */
   readonly undoInterrupts?: readonly string[]
-  /** The `notes` of the step's undo. */
+  /** Extra lines to show below the title when this step is rolled back. */
   readonly undoNotes?: readonly string[]
-  /** The effects that no undo takes back, although the step has one, worded to complete "A rollback does not undo …". */
+  /** The effects of this step that remain after a rollback, worded to complete "A rollback does not undo …". */
   readonly notUndone?: readonly string[]
-  /** True if the step tries its change out, and a rollback is the way on when that trial fails. */
+  /** True if the step verifies its own change, as a deployment does. If that verification fails, runbook suggests a rollback. */
   readonly undoAdvised?: true
-  /** True if the step is rated irreversible only because it deletes data. No backup is demanded for it. */
+  /** True if the step was marked irreversible automatically, because it deletes data. No backup is required before it. */
   readonly inferredRisk?: true
-  /** References of secrets that the step does not need, but may print, because it runs commands in a container that has them. */
+  /** Secrets to mask in the step's output. The step does not use them, but runs commands in a container that has them. */
   readonly mayPrint?: readonly string[]
   /** The step's side effects. If absent, a user-defined step may change anything, and a built-in step only its own files. */
   readonly touches?: Touches
@@ -304,7 +309,7 @@ export interface Step extends Change {
   readonly retries?: number
   /** The pause before each retry. Defaults to 5 seconds. */
   readonly retryDelaySeconds?: number
-  /** The enclosing groups that begin again on the host if this step fails, outermost first. */
+  /** The enclosing step groups that have `retries`, outermost first. If this step fails, its group is retried on this host. */
   readonly retryGroups?: readonly RetryGroup[]
   /** A named lock: steps with the same lane never run at the same time, for example because they use the same installer. */
   readonly lane?: string
@@ -315,8 +320,8 @@ export interface Step extends Change {
   /**
    * Checks of this step that may start to pass as a side effect of earlier steps on `hosts`.
    * For example, a load balancer re-enables a server by itself once the server has been restarted.
-   * If only these checks fail, the plan shows the step as "only if still needed". Unless `atOnce` is set, the step first waits for them,
-   * but not for a setting (`Fact.isSettled`).
+   * If only these checks fail, the plan shows the step as "only if still needed". The step waits for them before it acts, except
+   * with `atOnce`, or if `Fact.isSettled` says that waiting is pointless.
    */
   readonly mayFollow?: {
     readonly checks: readonly Check[]
@@ -331,7 +336,7 @@ export interface Step extends Change {
   readonly knownAfter?: readonly StepId[]
   /** Number of hosts in the group that may fail without stopping the other hosts. Defaults to 0. */
   readonly mayFail?: { readonly group: string; readonly hosts: number }
-  /** The enclosing groups that have `rescue` or `always`, without the group that the step itself cleans up. */
+  /** The enclosing step groups that have `rescue` or `always` steps. A `rescue` or `always` step omits its own group. */
   readonly within?: readonly string[]
   /** Set for a step under `rescue` or `always` of a group. `continues` is set if the run goes on after the rescue. */
   readonly cleanup?: { readonly group: string; readonly part: CleanupPart; readonly continues?: true }
@@ -352,7 +357,7 @@ export interface Voter {
   readonly name: string
   readonly member: Check
   readonly up: Check
-  /** Passes if the host has answered that it cannot tell whether the member is up. */
+  /** A check that passes if the queried host replied, but did not know whether this member is up. */
   readonly untold?: Check
 }
 
@@ -362,7 +367,7 @@ export interface Quorum {
   /** Number of members that must be up. Defaults to more than half of them. */
   readonly needs?: number
   readonly voters: readonly Voter[]
-  /** Intended members that the group does not count, and whose hosts do not answer. A plan without a host finds its id here. */
+  /** Members listed in the playbook that are unreachable and not in the cluster. Used to find the node id of an excluded host. */
   readonly outsiders?: readonly Voter[]
   /** The user's reason for allowing a step to break this quorum. Without a reason, such a step is refused. */
   readonly mayBreak?: string
@@ -402,23 +407,23 @@ export interface Plan {
   /** The selection made with `--only`. Unselected hosts are listed in `without`. */
   readonly only?: PlanSelection
   readonly continues?: Continuation
-  /** True if the playbook declares its custom steps a procedure. They are then no drift. */
+  /** True if the playbook's steps are a task to carry out, not a desired state. Pending steps then do not count as drift. */
   readonly procedure?: true
   /** The values of the inputs that the playbook declares. */
   readonly inputs?: { readonly [name: string]: string | number | boolean }
 }
 
-/** The state that a plan of `resume --edited` takes over from the runs before it. */
+/** What `runbook resume --edited` carries over from the unfinished run into the plan for the edited playbook. */
 export interface Continuation {
-  /** The id of the run that it continues. */
+  /** The id of the unfinished run that this plan continues. */
   readonly run: string
-  /** The id of the run with which the work began, under which the hosts keep the registered outputs. */
+  /** The id of the original run, before any resume. The hosts store the outputs of `register` steps under this id. */
   readonly first: string
-  /** The custom steps that have finished, and that the plan leaves out. */
+  /** The user-written steps that have already finished. The new plan omits them. */
   readonly finished: readonly StepId[]
-  /** The name of the finished step or group with which the plan begins again. */
+  /** The name of a finished step or group from which the user has asked to run again. */
   readonly repeatsFrom?: string
-  /** The answers to the playbook's `facts:`, which stay as the first run has read them. */
+  /** The results of the queries under the playbook's `facts:`. They keep the values that the original run has read. */
   readonly answers: { readonly [factKey: string]: Json }
   /** The lists that loops have read, as JSON. */
   readonly lists?: { readonly [listKey: string]: string }
@@ -431,7 +436,7 @@ export interface PlanSelection {
   readonly hosts: readonly HostName[]
   /** The `onChange` steps that were not selected, but that a change on the selected hosts can trigger. */
   readonly follow: readonly ChangeHandler[]
-  /** With `--tags`, `--skip-tags` or `--limit`: the names of the steps, groups and products, and the hosts, that are not selected. */
+  /** The steps, step groups, products and hosts that are excluded by `--tags`, `--skip-tags` or `--limit`, by name. */
   readonly leftOut?: { readonly steps: readonly string[]; readonly hosts: readonly HostName[] }
 }
 

@@ -1,4 +1,5 @@
-// The one place that reads a step's id, which is WORK@HOST or WORK@HOST:SUBJECT. Journals have only the id, and plans no subject.
+// Parses step ids, which look like `WORK@HOST` or `WORK@HOST:SUBJECT`, such as 'volume.restore@w1:shop_db'.
+// Parsing is necessary because run logs store only the id, and steps have no field for the subject. Keep all such parsing here.
 import type { HostName, Step, StepId } from './step.ts'
 
 /**
@@ -12,7 +13,7 @@ export const getHostOfId = (id: StepId): HostName => /@([^:]+)/.exec(id)?.[1] ??
 /** Returns what a step works on, such as the volume 'shop_db' for 'volume.restore@w1:shop_db'. */
 export const getSubject = ({ id }: Step): string => id.slice(id.indexOf(':') + 1)
 
-/** True if a step's subject is this name, or ends with it. */
+/** True if the step's id ends with `:name`, as 'volume.restore@w1:shop_db' does for the name 'shop_db'. */
 export const isAbout = ({ id }: Step, name: string | undefined): boolean => id.endsWith(`:${name}`)
 
 /** Returns 'step.file:release' for 'step.file@w1:release'. */

@@ -1,9 +1,9 @@
-/** Checks the files that hosts and stores hand back, before anything uses them. scripts/storedSchemas.ts has the schemas. */
+/** Validates JSON files that are read back from hosts and backup stores. The schemas are defined in scripts/storedSchemas.ts. */
 import * as validators from './stored.gen.js'
 
 export type StoredKind = keyof typeof validators
 
-/** A file's content, or why it cannot be used, as the rest of a sentence about the file: 'is not JSON'. */
+/** A file's parsed content, or else a problem such as 'is not JSON', which is worded to follow the file's name. */
 export type Checked<Content> =
   | { readonly content: Content; readonly problem?: undefined }
   | { readonly content?: undefined; readonly problem: string }
@@ -12,11 +12,11 @@ export type Checked<Content> =
 export type ReportBadFile = (file: string, problem: string) => void
 
 const MAX_CHARACTERS = 32 * 2 ** 20
-/** Functions that walk a value call themselves, and must not run out of stack. */
+/** Limits the nesting of stored JSON, so that the recursive functions that process it cannot overflow the stack. */
 const MAX_DEPTH = 64
 const MAX_SHOWN_PATH = 80
 
-/** Parses a file and checks it against the schema of its kind, which must guarantee `T`. Never throws. */
+/** Parses a JSON file and validates it against the schema for `kind`. That schema must match the type `T`. Never throws. */
 export function parseStored<T>(kind: StoredKind, text: string, maxLength = MAX_CHARACTERS): Checked<T> {
   if (text.length > maxLength) return { problem: 'is too large' }
   let value: unknown
@@ -49,5 +49,5 @@ function isWithinLimits(value: unknown, depth: number): boolean {
   return depth > 0 && Object.values(value).every(member => isWithinLimits(member, depth - 1))
 }
 
-/** The problem of each damaged file of a backup set, by the file's name. */
+/** Maps the name of each damaged file in a backup to a description of the damage. */
 export type Damage = { readonly [file: string]: string }

@@ -1,30 +1,37 @@
 /**
- * The text by which a user's script stops at an error inside a pipe. `pipefail` cannot do that: dash has it only from 0.5.13,
- * and it takes a producer that `head` has ended for a failure. So each command of a pipeline runs in a subshell that reports its
- * exit code to one more command, which ends with the highest code. Text is only inserted, and no line break, so line numbers and
- * here-documents stay as they are, and the script as it was written can be shown.
+ * Shell code that is inserted into a user's script, so that the script stops when any command in a pipeline fails.
+ *
+ * We cannot use `set -o pipefail`: dash supports it only from 0.5.13, and it reports a failure when `head` closes the pipe early.
+ * Instead, each command of a pipeline runs in a subshell that reports its exit code to an extra command. That extra command exits
+ * with the highest code.
+ *
+ * We only insert text, and never a line break. This keeps line numbers and here-documents intact, and lets us remove the
+ * insertions again to show the original script.
  */
 import type { Value } from './step.ts'
 
-/** The flag of `sh` for a script that stops at its first error. */
+/** Runs a script as `sh -ec SCRIPT`, so that it stops at the first error. */
 export const STRICT_FLAG = '-ec'
 
-/** Has the flag's effect in a script that is handed to a shell as text. */
+/** Makes a script stop at the first error when we cannot pass `-e` to its shell, as for a script that runs in a container. */
 export const STRICT_PREFIX = 'set -e; '
 
-/** The beginning of such a script if it checks its pipes itself. */
+/** A script that starts with this text has had the code for detecting pipeline failures inserted. */
 export const CHECKS_ITS_PIPES = `${STRICT_PREFIX}runbook_part`
 
 /** Two file descriptors that the script does not use: one for the exit codes, and one for the pipeline's output. */
 export type SpareDescriptors = readonly [codes: string, output: string]
 
 const ENDED_BY_SIGPIPE = 141
-/** No step can accept this code under `exits`. */
+/** The exit code of a script that stopped early. A step's `exits` list of successful exit codes can never contain it. */
 const UNFINISHED = 125
 
 /**
- * `runbook_part` lets a subshell outlive its command, `runbook_run` gives that command `-e` and `$?` back, and `runbook_end`
- * reports its exit code. All look at `$-`, so `set +e` gives a pipeline its usual meaning.
+ * Defines the shell functions that wrap each command of a pipeline:
+ * - `runbook_part` turns `-e` off, so that the wrapping subshell survives a failure of the command.
+ * - `runbook_run` restores `-e` and `$?` for the command itself.
+ * - `runbook_end` reports the command's exit code.
+ * The functions read the shell's current flags (`$-`), so after `set +e` a pipeline behaves as usual.
  */
 export const definePipeFunctions = ([codes]: SpareDescriptors): string =>
   'runbook_part() { runbook_flags=$-; set +e; return $1; }; ' +
@@ -35,7 +42,7 @@ export const definePipeFunctions = ([codes]: SpareDescriptors): string =>
   `case $role.$code.$- in last.*) ;; *.${ENDED_BY_SIGPIPE}.*) continue ;; *.*.*e*) ;; *) continue ;; esac; ` +
   `[ "$code" -le "$worst" ] || worst=$code; done; [ "$left" = 0 ] || return ${UNFINISHED}; return "$worst"; }; `
 
-/** Returns the texts before and after one command of a pipeline. */
+/** Returns the shell code to insert before and after one command of a pipeline, so that its exit code is reported. */
 export function encloseInPipeline(
   position: number,
   count: number,
@@ -47,10 +54,13 @@ export function encloseInPipeline(
   return [open, ` ) >&${output} ${close('last')}; } ${codes}>&1 | runbook_pipe ${count}; } ${output}>&1`]
 }
 
-/** Begins a command substitution, in which busybox would switch `-e` off. */
+/** Inserted at the start of each `$(…)`, because BusyBox's shell turns `-e` off inside a command substitution. */
 export const INHERIT_STRICTNESS = 'runbook_inherit $? && :; '
 
-/** Keeps `exits` from accepting the code of a command that has ended the script early. */
+/**
+ * A step's `exits` list names exit codes that count as success. That should not cover a command that aborts the script early.
+ * These two snippets set and clear a trap, which exits with 125 if the script ends before its last command.
+ */
 export const FAIL_UNTIL_LAST_COMMAND = [
   `trap 'echo "the script stopped with exit code $? before its last command" >&2; exit ${UNFINISHED}' EXIT; `,
   'trap - EXIT; ',
@@ -71,14 +81,15 @@ function removeInsertions(script: string): string {
 function removeInsertionsAround(script: Value): Value {
   if (typeof script === 'string') return removeInsertions(script)
   if (!('join' in script)) return script
-  // An offline plan has gaps for the values of hosts. No script has a NUL.
+  // In a plan made without contacting hosts, the script contains placeholders for values from hosts. Replace each placeholder
+  // with NUL, which no script contains, and put the placeholders back afterwards.
   const gaps = script.join.filter(part => typeof part !== 'string')
   const text = script.join.map(part => (typeof part === 'string' ? part : '\0')).join('')
   const texts = removeInsertions(text).split('\0')
   return { join: texts.flatMap((part, i) => [part, ...gaps.slice(i, i + 1)]) }
 }
 
-/** Returns a script that `withStopAtFirstError` has made, as the playbook has it. */
+/** Reverses `withStopAtFirstError`: returns the script as the user wrote it, without the inserted error handling. */
 export function withoutStrictness(script: string): string {
   return script.startsWith(STRICT_PREFIX) ? removeInsertions(script.slice(STRICT_PREFIX.length)) : script
 }
@@ -86,7 +97,10 @@ export function withoutStrictness(script: string): string {
 const withoutPipeChecks = <Word extends Value>(word: Word): Word =>
   typeof word === 'string' && word.startsWith(CHECKS_ITS_PIPES) ? (withoutStrictness(word) as Word) : word
 
-/** Returns a command whose scripts are as the playbook has them. Wrappers put their own words first, so a step's is the last one. */
+/**
+ * Removes the inserted error handling from the scripts in a command, so that they read as the user wrote them. Wrapper commands
+ * only prepend arguments, so a step's own script is the last argument.
+ */
 export function withScriptAsWritten<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   const [shell, flag, script] = argv.slice(-3)
   if (shell !== 'sh' || flag !== STRICT_FLAG || script === undefined) return argv.map(withoutPipeChecks)

@@ -3,8 +3,9 @@ const PARENT_FOLDER = /(?:^|\/)\.\.(?:\/|$)/
 export const leadsToParentFolder = (path: string): boolean => PARENT_FOLDER.test(path)
 
 /**
- * Says how a host's value would turn the path around it into another one: `releases/VALUE` must not become `releases/` or `releases/..`.
- * Quotes are ignored, since the texts may be part of a script.
+ * Checks a value from a host that is inserted into a path. For example, `releases/VALUE` must not become `releases/` or
+ * `releases/..`. Returns a description of the problem, or undefined if the value is safe. Quotes are ignored, because the path
+ * may be part of a shell script.
  */
 export function explainHowValueChangesPath(before: string, value: string, after: string): string | undefined {
   const [start = '', bare = '', rest = ''] = [before, value, after].map(text => text.replaceAll(/["']/g, ''))

@@ -1,4 +1,5 @@
-// The expressions with Unicode classes stand inside functions, because making them would cost every start a millisecond or two.
+// The regular expressions with Unicode classes are wrapped in functions, because creating them at load time would add a
+// millisecond or two to every start of runbook.
 
 /** Invisible characters that can disguise text: controls, direction marks, joiners, lone surrogates and Unicode line separators. */
 const matchInvisible = (): RegExp =>

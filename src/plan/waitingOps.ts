@@ -1,11 +1,11 @@
-/** The operations that only wait: for a state, for some time, or for a person. `step.ts` supplies their type arguments. */
+/** An operation that waits for checks to pass, or for a fixed time. `Check` stands for the type of that name in `step.ts`. */
 
 export interface Wait<Check> {
   readonly await: readonly Check[]
   readonly withinSeconds: number
   /** The wait ends as soon as one of its checks passes. */
   readonly anyOne?: true
-  /** The wait has no checks, and lasts its whole time. */
+  /** True for a plain sleep, which has no checks and always lasts `withinSeconds`. */
   readonly isTimed?: true
 }
 
@@ -13,10 +13,10 @@ export interface Prompt<Check, Value, Schema> {
   readonly ask: string
   /** A JSON schema for the user's reply. The reply `false` stops the step. */
   readonly answer: Schema
-  /** The prompt with its values that are known only during the run. `ask` has placeholders for them. */
+  /** The prompt text including values that are resolved during the run. `ask` is the same text with placeholders. */
   readonly shows?: Value
-  /** The prompt of each further host that the question is about, if it may differ. */
+  /** One prompt can cover several hosts. If the text may differ between them, this holds the text for each additional host. */
   readonly showsByHost?: { readonly [host: string]: Value }
-  /** A host's prompt is left out if its check passes. */
+  /** Skip conditions for a prompt that covers several hosts. If a host's check passes, that host's text is not shown. */
   readonly leavesOutIf?: readonly Check[]
 }

@@ -18,9 +18,9 @@ export interface EndangeredQuorum {
 export interface ReducedPlan {
   /** The plan after removing the steps that need an excluded host. The field `without` lists each removed step and the reason. */
   readonly plan: Plan
-  /** Quorums that the plan would put at risk. A plan with any must be refused. */
+  /** The quorums that the plan would put at risk. If this list is not empty, the plan must be refused. */
   readonly endangered: readonly EndangeredQuorum[]
-  /** For each step that was removed only because it waits for a removed one, that other step. */
+  /** For steps that were removed only because a dependency was removed: maps the step's id to the id of that dependency. */
   readonly blockers: ReadonlyMap<StepId, StepId>
 }
 
@@ -44,13 +44,19 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const blocksProductStep = createExcludedHostDependencyFinder(plan, excludedForProducts)
   const findSkipReason = (step: Step): string | undefined =>
     comesFromPlaybook(step) ? blocksPlaybookStep(step) : blocksProductStep(step)
-  /** True if verifying the step at run time would involve an excluded host. Such a step is dropped if it has nothing to do. */
+  /**
+   * A step that has nothing to do is normally still verified at run time. True if that would involve an excluded host, in which
+   * case the step is dropped.
+   */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
     (only !== undefined &&
       !comesFromPlaybook(step) &&
       (excludedForProducts.includes(step.host) || step.during.length > 0))
-  /** True if an outage waits for an excluded peer. Its goal may hold only because an earlier step has yet to make it due. */
+  /**
+   * True if the step takes a cluster member down, and has to wait for a peer on an excluded host. Such a step must not count as
+   * done: a restart, for example, looks unnecessary until an earlier step triggers it.
+   */
   const awaitsExcludedPeer = (step: Step): boolean =>
     comesFromPlaybook(step) &&
     step.during.length > 0 &&
@@ -157,8 +163,8 @@ export function createExcludedHostDependencyFinder(
 }
 
 /**
- * Returns the node ids of the excluded cluster members.
- * Each member has a check that it belongs to the cluster. A key that only this member's check expects is taken as its node id.
+ * Returns the node ids of the excluded cluster members. The ids are inferred from each member's membership check: a key that
+ * appears in the expected result for this member, and for no other member, is taken as its node id.
  */
 function listNodeIdsOfExcludedMembers(quorum: Quorum, excluded: readonly HostName[]): readonly string[] {
   const voters = [...quorum.voters, ...(quorum.outsiders ?? [])]

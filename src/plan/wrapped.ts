@@ -11,26 +11,29 @@ const SAVE_RESULT_SCRIPT =
   'in=$1; shift; mkdir -p -m 700 "$in" || exit; "$@" >"$in/stdout" 2>"$in/stderr"; code=$?; echo $code >"$in/rc"; cat "$in/stdout"; cat "$in/stderr" >&2; exit $code'
 const SAVE_RESULT_SCRIPT_NAME = 'runbook-keep-result'
 
-/** A host keeps the last output of each `register`, in a file named after the run, so that no other run reads it. */
+/**
+ * Shell code that locates the file in which a host saves a command's output for `register`. Only the latest output is kept. The
+ * file name contains the run's id, so that a run never reads another run's output.
+ */
 const FIND_OUTPUT =
   'in=~/.runbook; [ "$(id -u)" != 0 ] || in=/var/lib/runbook; in=$in/outputs/$1; file=$in/run-$runbook_run'
 const REGISTER_SCRIPT = `${FIND_OUTPUT}; shift; mkdir -p -m 700 "$in" && rm -f "$in"/run-* || exit; "$@" >"$file.part"; code=$?`
-/** The output gets its name only after a success, so a command that fails or is killed registers nothing. */
+/** Renames the temporary output file only if the command succeeded, so a failed or killed command saves no output. */
 const KEEP_OUTPUT_OF_SUCCESS = '[ $code = 0 ] || { rm -f "$file.part"; exit $code; }; mv "$file.part" "$file"'
 export const NOT_REGISTERED = 'no step of this run has registered'
 const READ_OUTPUT_SCRIPT = `${FIND_OUTPUT}; [ -e "$file" ] || { echo "${NOT_REGISTERED} $1 here" >&2; exit 1; }; cat "$file"`
 export const REGISTER_SCRIPT_NAME = 'runbook-step-register'
 export const READ_OUTPUT_SCRIPT_NAME = 'runbook-step-registered'
-/** The environment that both scripts need. */
+/** Passes the run's id to the scripts that save and read the output of a `register` step. */
 export const RUN_ENV = { runbook_run: { run: 'first' } } as const
 
 /** The output of a command under `facts:` is limited, because it is stored in the plan and read by reviewers. */
 export const MAX_FACT_CHARS = 100_000
 const PRINT_OUTPUT = 'cat "$file.part"; '
-/** Counts characters, by leaving out the continuation bytes of UTF-8. */
+/** Fails if the output is too long. It counts characters rather than bytes, by deleting the UTF-8 continuation bytes first. */
 const CHECK_OUTPUT_SIZE = String.raw`size=$(($(LC_ALL=C tr -d '\200-\277' <"$file.part" | wc -c))); [ $size -le ${MAX_FACT_CHARS} ] || { echo "the command printed $size characters, but a later step can read at most ${MAX_FACT_CHARS} from 'register'; write them to a file instead" >&2; exit 125; }; `
 
-/** Makes a registering command fail if its output is too large for a fact. A secret output has no limit. */
+/** Makes a command with `register` fail if its output is too long for a later step to read. Secret output has no limit. */
 export function withOutputLimit(command: Command): Command {
   const argv = command.argv.map(word =>
     typeof word === 'string' && word.startsWith(REGISTER_SCRIPT)
@@ -58,7 +61,7 @@ export function acceptExitCodes(argv: readonly Value[], codes: readonly number[]
   return ['sh', '-c', ACCEPT_EXITS_SCRIPT, ACCEPT_EXITS_SCRIPT_NAME, codes.join(' '), ...argv]
 }
 
-/** Wraps a command so that it leaves the files `stdout`, `stderr` and `rc` in a folder, for facts to read. */
+/** Wraps a command so that it saves its result in a folder, as the files `stdout`, `stderr` and `rc`, for later queries. */
 export function saveResult(argv: readonly string[], folder: string): string[] {
   return ['sh', '-c', SAVE_RESULT_SCRIPT, SAVE_RESULT_SCRIPT_NAME, folder, ...argv]
 }
@@ -83,13 +86,13 @@ export function readsRegisteredOutput([shell, flag, script]: readonly Value[]): 
   return shell === 'sh' && flag === '-c' && script === READ_OUTPUT_SCRIPT
 }
 
-/** Returns the name under which the playbook knows the output that such a command reads. */
+/** Takes a command built by `readRegisteredOutput`, and returns the `register` name of the output that the command reads. */
 export function getRegisteredName(argv: readonly Value[]): string {
   const key = argv.at(-1)
   return typeof key === 'string' ? key.replaceAll(/^.*:|@.*$/g, '') : ''
 }
 
-/** Returns the command as the playbook has it, without what `register` adds. */
+/** Removes the wrapper that saves a command's output for `register`, and returns the original command. */
 export function withoutRegister(command: Command): Command {
   const { argv, env: { runbook_run: run, ...env } = {} } = command
   const isWrapped = typeof run === 'object' && 'run' in run
