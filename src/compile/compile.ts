@@ -23,7 +23,7 @@ export function compilePlan(
   return completePlan(compileSteps(topology, products, facts), topology, playbook, products, facts)
 }
 
-/** The part of a plan that decides which facts it needs. */
+/** The steps and quorums of a plan, which are enough to tell what the hosts must be queried for. */
 type PlanDraft = Pick<Plan, 'steps' | 'quorums'>
 
 export function compileSteps(topology: Topology, products: readonly Product[], facts: Facts): PlanDraft {
@@ -47,7 +47,10 @@ export function compileSteps(topology: Topology, products: readonly Product[], f
   return { quorums, steps: selected.map(withIrreversibleRiskIfDeleting).map(withConfirmationFirst) }
 }
 
-/** Adds the hosts and the digests of the inputs. Planning takes several rounds, and only the last one needs these. */
+/**
+ * Turns a draft into a full plan by adding the host list and the digests of the playbook and the hosts' state. Planning
+ * alternates between building steps and querying hosts, and only the last round needs a full plan.
+ */
 export function completePlan(
   draft: PlanDraft,
   topology: Topology,
@@ -85,7 +88,10 @@ function selectProducts(topology: Topology, products: readonly Product[]): reado
   return selectedNames ? wantedProducts.filter(({ name }) => selectedNames.includes(name)) : wantedProducts
 }
 
-/** Returns the facts that a saved plan stores, and that its digest covers. They tell nothing of the text of a host's file. */
+/**
+ * Returns the query results that are stored in a saved plan and covered by its digest. Anything that could reveal the content of
+ * a file on a host is removed.
+ */
 export function selectFactsForReview(
   products: readonly Product[],
   { steps }: PlanDraft,
@@ -122,7 +128,10 @@ export function withoutVolatileOrSecretFacts(products: readonly Product[], facts
   return new Map(stableKeys.map(key => [key, facts.get(key) ?? null]))
 }
 
-/** Returns the host facts that may be stored. Unlike a plan's checksum, its steps may depend on the volatile ones, too. */
+/**
+ * Removes the secrets from the hosts' query results, so that the results can be stored. Values that change by themselves, such as
+ * free disk space, are kept: the plan's digest ignores them, but its steps may depend on them.
+ */
 export function withoutSecretFacts(products: readonly Product[], facts: Facts): Facts {
   const secretNames = new Set(
     products.flatMap(product => product.facts.filter(fact => fact.secret).map(fact => fact.name)),
@@ -165,7 +174,8 @@ export function listRequiredFacts(
     ...listPlanQueries(plan),
     ...healthChecks,
   ])
-  // Before the first answers, a restore plans on the host of its backup, which may have left the playbook.
+  // Until the hosts have been queried, a restore plans its steps for the host on which the backup was made. That host may no
+  // longer be in the playbook, so skip the queries for unknown hosts.
   return queries.filter(({ host }) => host in topology.hosts || topology.leaving?.[host])
 }
 
@@ -191,7 +201,10 @@ export function collectFindings(
   return withoutErrorsCausedByOtherErrors(downgradeAcceptedFindings(topology, findings))
 }
 
-/** Returns the warnings that need no host's answer. Errors and notes are left out, since a missing answer may be their cause. */
+/**
+ * Runs a product's host checks without any data from the hosts, and returns only the warnings. Errors and notes are dropped,
+ * because they may be caused by the missing data.
+ */
 function checkWithoutAnswers(product: Product, topology: Topology): readonly Finding[] {
   return product.findings(topology, new Map()).filter(({ severity }) => severity === 'warning')
 }

@@ -1,44 +1,47 @@
-/** A product's endpoints to its clients, and the data that it holds. */
+/** Types that describe what a product (such as a registry) offers to its clients, and which data it stores. */
 import type { Facts, TypedQuery } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 
 /** Something that clients use, such as a registry at its public name. */
 export interface ClientEndpoint {
   readonly name: string
-  /** Completes "Nobody can …". Absent for what only carries other endpoints, as a balancer does. */
+  /** What clients do here, worded to complete "Nobody can …". Absent for a load balancer, which only forwards traffic. */
   readonly use?: string
-  /** The test clients that a drill starts for this endpoint, unless it names its own. */
+  /** The requests that a disaster-recovery drill sends to this endpoint by default, to measure its availability. */
   readonly testClients?: readonly ('pull' | 'push')[]
-  /** The URL or command with which such a drill uses it. */
+  /** The URL or command with which a disaster-recovery drill tests this endpoint by default. */
   readonly request?: string | undefined
-  /** The `item` of the status rows about its members' certificates, and the section whose `certificates` has their files. */
+  /**
+   * Identifies the endpoint's TLS certificate. `item` is the certificate's label in the output of `runbook status`. `section` is
+   * the playbook section that lists the certificate files.
+   */
   readonly certificate?: { readonly item: string; readonly section?: 'ucp' | 'dtr' | 'registry' }
   readonly judge: (facts: Facts) => Service
 }
 
-/** The state of an endpoint, as its clients meet it. */
+/** Whether an endpoint works, from the point of view of its clients. */
 export interface Service {
   readonly state: 'served' | 'down' | 'unknown'
-  /** A few words, such as 'pulls work, pushes fail'. */
+  /** A short description of the state, such as 'pulls work, pushes fail'. */
   readonly detail: string
-  /** Stands in for the endpoint's `use` if only a part of it is down. */
+  /** For a partial outage: the action that fails, worded to complete "Nobody can …". */
   readonly refused?: string
-  /** A sentence for the verdict, if only some clients or some images are affected. */
+  /** Describes an outage that affects only some clients or images. `runbook status` prints this sentence in its summary. */
   readonly impact?: string
   readonly members?: Members
-  /** The running versions, such as the tags of a stack's images. */
+  /** The versions that are running, such as the image tags of a Docker stack. */
   readonly runs?: string
-  /** The result of a stack's client. With 'none', only the swarm's list of tasks speaks for the state. */
+  /** The result of a Docker stack's test request. 'none': the stack defines no test, so only its swarm tasks were checked. */
   readonly client?: 'works' | 'fails' | 'none'
 }
 
-/** The hosts that stand in for each other. */
+/** Counts the redundant hosts behind an endpoint, such as the replicas of a registry. */
 export interface Members {
   /** Singular, such as 'replica'. */
   readonly noun: string
   readonly up: number
   readonly of: number
-  /** How many more may fail. Negative if too few are known to be up. */
+  /** Number of further host failures that can be tolerated. Negative if too few hosts are known to be up. */
   readonly spare: number
 }
 
@@ -46,32 +49,32 @@ export interface Members {
 export interface DataItem {
   readonly name: string
   readonly inBackup: 'copy' | 'elsewhere' | 'disposable' | 'no'
-  /** True if each backup set lists this data by its name, so that an older set may lack it. */
+  /** True if a backup saves this data as a separate, named item. An older backup may not contain that item. */
   readonly isDataPart?: true
-  /** The playbook's reason why no backup has it. */
+  /** The reason that the playbook gives for not backing up this data. */
   readonly excuse?: string
-  /** The parts of a loss (`DataState`) that mean this data. */
+  /** The components, such as 'dtr' or 'images', whose loss means that this data is lost too. */
   readonly lostWith?: readonly string[]
-  /** 'absent': the hosts lack it, and cannot tell whether they ever had it. */
+  /** Checks whether the data exists. 'absent' means that it is missing, but may never have existed. */
   readonly judge: (facts: Facts) => 'there' | 'lost' | 'absent' | 'unknown'
 }
 
-/** Something that is wrong. Products say no more than that: `diagnosis/remedies.ts` says what to do. */
+/** A fault that a product has detected. The advice on how to fix it is added separately, in `diagnosis/remedies.ts`. */
 export interface Problem {
   readonly host?: HostName
   readonly text: string
-  /** True for what a test client saw. It is shown only if nothing else explains it. */
+  /** True for a failed test request, such as a pull. Such a symptom is shown only if no underlying cause was found. */
   readonly isSymptom?: true
 }
 
-/** Asks a host for how many seconds it has seen each of the others down. */
+/** A query that asks one host for how many seconds each of the other hosts has been down. */
 export type DowntimeQuery = TypedQuery<{ readonly [host: HostName]: number }>
 
 export type Verdict = 'ok' | 'at risk' | 'down' | 'data lost' | 'cannot tell'
 
 export interface ServiceReport extends Service {
   readonly name: string
-  /** False for what only carries other services, and so decides no verdict. */
+  /** False for a load balancer, which only forwards traffic. Its state does not decide whether the cluster counts as down. */
   readonly hasClients: boolean
 }
 
@@ -79,10 +82,10 @@ export interface DataReport extends Pick<DataItem, 'name' | 'inBackup'> {
   readonly state: ReturnType<DataItem['judge']>
 }
 
-/** The room on the disk of a folder. */
+/** The free space on the disk that holds a folder. */
 export interface Disk {
   readonly of: 'engine' | 'volume' | 'storage' | 'backups'
-  /** Absent for a folder on the controller. */
+  /** Absent if the folder is on the machine that runs runbook. */
   readonly host?: HostName
   readonly path: string
   readonly freeMb: number

@@ -1,13 +1,13 @@
 import type { Check, HostName, Op, StepId } from '../plan/step.ts'
 
 /**
- * The systemd units and packages without which a part of a product is down. Units are named without `.service`.
- * In `boundTo` and `packages`, a final asterisk stands for any ending.
+ * The systemd units and packages that a service needs in order to run. Unit names omit `.service`.
+ * In `boundTo` and `packages`, a trailing asterisk is a wildcard.
  */
 export interface SystemDependencies {
-  /** The unit whose start brings the product back. */
+  /** The systemd unit that runs the service. */
   readonly unit: string
-  /** Units whose stop or restart takes `unit` along. */
+  /** Stopping or restarting any of these systemd units also stops or restarts `unit`. */
   readonly boundTo?: readonly string[]
   /** True if `unit` keeps serving during a reload. Otherwise `reload-or-restart` restarts it. */
   readonly reloads?: true
@@ -15,54 +15,67 @@ export interface SystemDependencies {
   readonly packages: readonly string[]
 }
 
-/** Members that stand in for each other, such as 'the swarm managers'. */
+/** A set of redundant cluster members, such as 'the swarm managers'. */
 interface Group {
   readonly name: string
   /** The members that must be up. Absent if the group has no quorum. */
   readonly needs?: 'majority' | number
   /**
-   * True if custom steps configure the members. A host then goes through all its outages before the next host begins, and the
-   * steps that make a restart due wait for their host's turn. So a bad setting reaches one host only.
+   * True if the members are configured by steps that the user wrote. Hosts are then handled one at a time: a host finishes all
+   * its restarts before the next host is reconfigured. That way, a bad setting breaks only one host.
    */
   readonly isSetUpByCustomSteps?: true
 }
 
-/** A product's service on one host, with the checks that it works. Plans use these to guard a playbook's custom steps. */
+/**
+ * One instance of a service, such as a swarm manager, with its health checks. The planner uses this information to keep
+ * user-written steps from taking down too many instances at once.
+ */
 export interface Member {
   readonly host: HostName
-  /** Absent if nobody relies on the other members. */
+  /** Absent for a standalone instance, whose outage need not be coordinated with other hosts. */
   readonly group?: Group
   readonly livesOn: SystemDependencies
   readonly running: Check
-  /** Checks that the quorum calculation assumes to pass while the member is down. */
+  /** The query results to expect while this member is down. Used to predict whether its cluster keeps a quorum. */
   readonly down?: readonly Check[]
-  /** Operations that a member needs once it runs again, to return to its group. */
+  /** Commands to run after this member has restarted, so that it rejoins its cluster. */
   readonly rejoin?: readonly Op[]
   /**
-   * A secret that the member needs after a restart, and that no other host can supply while the member is down.
-   * `wrap` makes a restart within one command read the secret first. A reboot or a stop needs `rejoin`, or is refused with `help`.
+   * Set if this member needs an unlock key after a restart (swarm autolock), and no other host can supply the key meanwhile.
+   * `wrap` changes a restart command so that it reads the key before the restart. That cannot work for a reboot or a stop, so
+   * these are refused with the `help` text, unless the member has `rejoin` commands.
    */
   readonly autolockKey?: { readonly wrap: (ops: readonly Op[]) => readonly Op[]; readonly help: string }
-  /** Checks that the member is back in its group. */
+  /** The checks that confirm that this member has rejoined its cluster. */
   readonly up?: readonly Check[]
-  /** Checks that the load balancers send it clients. */
+  /** The checks that confirm that the load balancers send traffic to this member. */
   readonly inService?: readonly Check[]
-  /** How long the member may take to pass these checks. */
+  /** How long this member may take to become healthy again after a restart. */
   readonly returnSeconds?: number
   /** True if the member leads its group, and so goes down last. */
   readonly isLeader?: boolean
-  /** Operations that pass the lead on, if the member has it when it is about to go down. */
+  /** Commands that transfer the leadership to another member, in case this member is the leader when it is about to go down. */
   readonly handOver?: readonly Op[]
-  /** True if the member is down, and its group works without it. A step that starts it comes first, and waits for `up`. */
+  /**
+   * True if this member is down while the rest of its cluster works. The step that starts this member then runs before the steps
+   * for the other members, and waits until the member has rejoined.
+   */
   readonly isDownInLiveGroup?: boolean
-  /** True if an edit of its declaration would explain why the member fails its checks. A repair then leaves it alone. */
+  /** True if a change to the playbook could explain this member's failing checks. `runbook repair` then skips the member. */
   readonly mayFailDueToEdit?: boolean
-  /** True if the member was set up completely, and is stopped. A repair starts it with the settings that it has. */
+  /** True if this member is fully installed, but stopped. `runbook repair` starts it without changing its configuration. */
   readonly isOnlyStopped?: boolean
-  /** True if the member can neither be healthy nor join until stopped members run again. A repair starts those first. */
+  /** True if this member cannot become healthy or join while other members are stopped. A repair starts those members first. */
   readonly awaitsQuorum?: boolean
-  /** The built-in steps that found the group or change its members, in order. They come before custom steps start any member. */
+  /**
+   * The built-in steps that bootstrap the cluster or change its membership, in order. They run before any user-written step that
+   * starts a member.
+   */
   readonly membershipStepIds?: readonly StepId[]
-  /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */
+  /**
+   * Set if this member is faulty for an unknown reason, for example if it runs but fails its health check. No other member may be
+   * taken down until a step has repaired this member.
+   */
   readonly unexplainedFault?: { readonly text: string; readonly help: string }
 }

@@ -48,32 +48,44 @@ export interface Product {
   readonly name: string
   /** True if the playbook uses this product. */
   wanted(topology: Topology): boolean
-  /** True if the playbook's custom steps install the product. Those without `before` or `after` run before its steps. */
+  /**
+   * True if the product is installed by user-written steps. Those steps then run before the product's built-in steps, unless they
+   * set their own position with `before` or `after`.
+   */
   readonly followsCustomSteps?: true
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. `facts`: the answers so far. */
   listPlanningQueries(topology: Topology, facts?: Facts): readonly FactRef[]
-  /** Returns queries about the steps of all products, even if this product is not selected. */
+  /**
+   * Returns extra host queries that depend on the whole plan, such as digests of the files that its steps will replace. Called
+   * even if `--only` excludes this product.
+   */
   readonly listQueriesAboutSteps?: (steps: readonly Step[], facts: Facts) => readonly FactRef[]
-  /** Returns queries whose answers only `findings` sees. They may go to hosts without a role, which need not answer. */
+  /**
+   * Returns host queries that are used only to report errors and warnings, not to plan steps. They may go to hosts that have no
+   * role in the playbook. Such hosts are allowed to be unreachable.
+   */
   readonly listFindingQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
   readonly planners: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }
   /** Returns the groups that must keep a quorum, such as swarm managers. Includes members that the playbook does not list. */
   quorums(topology: Topology, facts: Facts): readonly Quorum[]
   /** Returns groups of redundant members that need no majority, such as load balancers. Drills check that all of them are up. */
   readonly listRedundantGroups?: (topology: Topology) => readonly Quorum[]
-  /** Lists what the product runs on each host, and the units and packages that it lives on. */
+  /** Lists the product's service instances on each host, with the systemd units and packages that each instance needs. */
   readonly listMembers?: (topology: Topology, facts: Facts) => readonly Member[]
-  /** The product's endpoints to clients. `status` and drills' default clients read them. */
+  /** Lists the endpoints that the product offers to clients. Used by `runbook status` and by a drill's default tests. */
   readonly serves?: (topology: Topology) => readonly ClientEndpoint[]
-  /** The data that the product keeps. `status` and backups read it. */
+  /** Lists the data that the product stores, such as images. Used by `runbook status` and by backups. */
   readonly holds?: (topology: Topology) => readonly DataItem[]
   readonly listDowntimeQueries?: (topology: Topology, facts: Facts) => readonly DowntimeQuery[]
-  /** Checks that pass once the product is as declared. Their queries are asked for every plan. */
+  /** Returns the checks that confirm that the product matches the playbook. Every plan queries the hosts for these checks. */
   healthy(topology: Topology): readonly Check[]
   /** Returns extra host queries for `runbook status`. Plans exclude them, because answers such as ages change over time. */
   readonly listStatusQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
-  /** Returns the status queries that a healthy cluster will need. They are sent with the plan's queries, to save a round. */
+  /**
+   * Predicts the queries that `runbook status` will need if the cluster is healthy. They are sent early, together with the
+   * planning queries, to save a round trip.
+   */
   readonly listExpectedStatusQueries?: (topology: Topology) => readonly FactRef[]
   /** Validates the playbook without contacting any host (sizing, versions, names). */
   rules(topology: Topology): readonly Finding[]
@@ -83,7 +95,7 @@ export interface Product {
   readonly kinds: readonly KindDoc[]
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** Lists the `onChange` handlers that `--only` leaves out although a selected step could trigger them. */
+  /** With `--only`, a selected step may trigger an `onChange` handler that is not selected. Lists those handlers. */
   readonly listUnselectedHandlers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 
@@ -95,7 +107,7 @@ export function withPlanner(product: Product, converge: StepPlanner): Product {
   return { ...product, planners: { ...product.planners, converge } }
 }
 
-/** Makes a product work out its steps, quorums and findings from another topology, or from other facts. */
+/** Wraps a product so that `adapt` can alter the playbook and the hosts' state before the product plans or checks anything. */
 export function withInput(
   product: Product,
   adapt: (topology: Topology, facts: Facts) => [Topology, Facts],

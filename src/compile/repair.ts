@@ -1,4 +1,4 @@
-/** The ways back, and the edit that they leave out, as data that the diagnosis shares with the views. */
+/** Types for the suggested repairs and for unapplied playbook changes. Shared by the diagnosis code and the output code. */
 
 /** Names of the recovery procedures (recipes), as used on the command line, in drills and in reports. */
 export type RecipeName =
@@ -29,15 +29,21 @@ export type RecipeName =
   | 'dc-loss'
   | 'site-rejoin'
 
-/** A command that repairs something. The caller adds the playbook, and the silent hosts as `--without`. */
+/** A runbook command that would repair a fault. The caller adds the playbook's path, and `--without` for unreachable hosts. */
 export type Repair =
-  /** Sets the broken members up again as the baseline has them (procedures/catalog/forConverge.ts). */
+  /** Sets up the broken cluster members again, with the configuration that was last applied. */
   | { readonly verb: 'converge' }
-  /** Gives machines up for their successors. `set` has the volumes that lay on them, and is restored by a later stage. */
+  /**
+   * Declares dead machines lost, so that new machines can replace them. `set` names the backup that contains the dead machines'
+   * volumes, which a later stage of the repair restores.
+   */
   | { readonly verb: 'replace'; readonly hosts: readonly string[]; readonly set?: string }
-  /** Stops the machines that were given up, and serve again. */
+  /** Stops the services on machines that were declared lost, but have come back and are serving clients. */
   | { readonly verb: 'stopReturned' }
-  /** Ends an unfinished run, which frees its hosts. `fromHost` has its journal, if this machine does not. */
+  /**
+   * Closes an unfinished run, which unlocks its hosts. `fromHost` is a host with a copy of the run's log, if there is no local
+   * log.
+   */
   | { readonly verb: 'closeRun'; readonly run: string; readonly fromHost?: string | undefined }
   | { readonly verb: 'apply'; readonly prune?: true }
   | { readonly verb: 'backup create' | 'backup fetch' | 'backup list' | 'plan' }
@@ -45,21 +51,21 @@ export type Repair =
   | { readonly verb: 'restore'; readonly set: string; readonly volumes?: readonly string[] }
   | { readonly verb: 'explain'; readonly code: string }
 
-/** The difference between the playbook and what runs. */
+/** The changes in the playbook file compared with the configuration that the cluster is running. */
 export interface Edit {
   readonly is: 'waiting' | 'half applied' | 'older checkout'
   /** The edited keys, such as 'ucp.version', 'storage' or 'stacks.shop'. */
   readonly keys: readonly string[]
-  /** The playbook's version, for each of the keys that raises one. */
+  /** For each edited key that raises a version, such as 'ucp.version': the new version. */
   readonly upgrades?: { readonly [key: string]: string }
 }
 
 const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore', 'backup fetch', 'closeRun']
 
-/** True if the repair is about machines outside the playbook. It has neither a plan nor a command of its own. */
+/** True if the repair deals with machines that are not in the playbook. Such a repair has no plan or command of its own. */
 export const concernsFormerMachines = ({ verb }: Repair): boolean =>
   verb === 'replace' || verb === 'stopReturned'
 
-/** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
+/** True if `runbook repair` performs this repair itself. The other kinds would change healthy parts too, or change nothing. */
 export const isAutomaticRepair = (repair: Repair): boolean =>
   AUTOMATIC_REPAIR_VERBS.includes(repair.verb) || concernsFormerMachines(repair)

@@ -43,8 +43,8 @@ function groupHostsByUse(topology: Topology) {
 }
 
 /**
- * Returns the hosts that `apply` does without if they do not answer. One without a role may be a former member of the registry that is gone,
- * unless a step needs it, as a `copy` needs its source.
+ * Returns the hosts that `runbook apply` skips if they are unreachable. This includes hosts without a role, because such a host
+ * may be a former registry member that no longer exists. A host that a step needs, such as the source of a `copy`, is required.
  */
 export function listOptionalHosts(topology: Topology, { steps }: Pick<Plan, 'steps'>): HostName[] {
   const needed = new Set([...usedHosts(topology), ...steps.flatMap(listStepHosts)])
