@@ -1,6 +1,6 @@
 import type { FindingDocs } from './doc.ts'
 
-/** The code of lost images. A playbook accepts it to say that they were deleted on purpose. */
+/** The error code for lost images. Users list it under `accept:` in the playbook if they deleted the images on purpose. */
 export const IMAGES_LOST = 'RB1123'
 
 export const STORE_UNSEEN = 'RB0579'

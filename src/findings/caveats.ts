@@ -1,6 +1,6 @@
 import type { HostFindingDocs } from './doc.ts'
 
-/** Docs about steps that would fail on a host, stay without effect, or do more than they say. */
+/** Help texts for errors and warnings about steps that would fail, have no effect, or have unexpected side effects. */
 export const caveatDocs = {
   RB0968: {
     severity: 'error',

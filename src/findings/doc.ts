@@ -1,84 +1,93 @@
 import type { StoredFinding } from '../plan/finding.ts'
 
 /**
- * Work that shares the host checks of `apply`, or has some of its own. A recovery counts as `recover`, and in addition
- * as the narrower kinds that describe it.
+ * The operations that an error found on a host can block. A recovery can match several of these values: for example, a recovery
+ * that adds a swarm manager counts as 'recover', 'rebuild' and 'joinManager'.
  */
 export type BlockedCommand =
   | 'apply'
   | 'restore'
   | 'reset'
   | 'migrate'
-  /** Any recovery that relies on the product, even without changing it. */
+  /** Any recovery that depends on the affected software (such as DTR), even if the recovery does not change that software. */
   | 'recover'
-  /** A recovery that runs steps of the product. */
+  /** A recovery that changes the affected software, by running some of its setup steps. */
   | 'rebuild'
-  /** A recovery that joins a manager. */
+  /** A recovery that adds a manager to the swarm. */
   | 'joinManager'
-  /** A recovery of a DTR that is broken as a whole. Most of DTR's errors are its symptoms, so `recover` does not count. */
+  /**
+   * The recovery of a DTR that is completely broken. It does not count as 'recover', because most DTR errors are symptoms of the
+   * failure that is being repaired, and must not block the repair.
+   */
   | 'repairDtr'
-  /** The repair of DTR after its storage was away. */
+  /** The repair of DTR after an outage of its image storage. */
   | 'repairStorage'
 
-/** The facts about a finding on which the program decides. No decision compares codes. */
+/** Categories of errors and warnings. Code that treats an error specially tests its category, never its error code. */
 export type Meaning =
-  /** The data is not lost, but on hosts or in a storage that the playbook no longer names. */
+  /** The data still exists, but on hosts or in a storage location that the playbook no longer lists. */
   | 'dataElsewhere'
-  /** `apply` ends the finding, without an edit. */
+  /** Running `runbook apply` fixes the problem, without any change to the playbook. */
   | 'endsWithApply'
-  /** The finding is about a volume that only the hosts know. */
+  /** The problem concerns a volume that exists on the hosts, but is not declared in the playbook. */
   | 'undeclaredVolume'
-  /** A fresh backup ends the finding. */
+  /** Making a new backup resolves the problem. */
   | 'backupRequired'
   /** The swarm has too few managers to keep its quorum during a backup. */
   | 'backupCostsQuorum'
-  /** Hosts report the earlier state for some seconds after a failure, so the finding may end by itself. */
+  /** The problem may disappear by itself, because hosts keep reporting their old state for some seconds after a failure. */
   | 'mayBeStale'
-  /** A restore takes back a release that was made after the backup. */
+  /** A restore would revert a stack deployment that was made after the backup. */
   | 'releaseLost'
-  /** A group has an even number of members, or too many. `apply` refuses to create that, and keeps it where it runs. */
+  /**
+   * A cluster has an even number of members, or too many. `runbook apply` refuses to create such a cluster, but tolerates an
+   * existing one.
+   */
   | 'poorMemberCount'
-  /** A product is too old for the engine's API. `apply` refuses to create that pair, and keeps it where it runs. */
+  /**
+   * DTR or UCP is too old for the API of Docker Engine. `runbook apply` refuses to install such a combination, but tolerates one
+   * that is already running.
+   */
   | 'tooOldForEngine'
-  /** A repaired host gets an edit. */
+  /** A repair may apply a pending playbook change to the host that it repairs. */
   | 'editTaken'
-  /** Another host has or may take the balancers' shared address. */
+  /** Another host uses, or could claim, the virtual IP address of the load balancers. */
   | 'addressClaimed'
-  /** DTR shows this for as long as UCP is missing. */
+  /** A DTR error that is expected while UCP is missing, such as a rejected login. */
   | 'followsFromLostUcp'
-  /** The node has the swarm or the UCP version of another installation. */
+  /** The node belongs to another swarm, or runs a different UCP version than the playbook specifies. */
   | 'nodeOfOtherCluster'
-  /** The members of a declared service do not have the identity that they should. */
+  /** The members of a user-defined service (under `services:`) do not all belong to the expected cluster. */
   | 'notOneCluster'
-  /** No node can take a service, so waiting for its tasks is in vain. */
+  /** No swarm node can run a service, so there is no point in waiting for the service's tasks. */
   | 'noPlace'
-  /** Only the restic repository can tell whether missing data is lost. */
+  /** Data is missing on the hosts. Whether it was lost or never existed is unknown until the restic backups have been listed. */
   | 'setsNotFetched'
-  /** `status` names the same cause as a problem of the host, and need not repeat it. */
+  /** `runbook status` already lists the same fault among the host's problems, so it omits this error. */
   | 'shownAsProblem'
-  /** Hosts are skipped or given up, which a repair says in its own words. */
+  /** The plan excludes some hosts. `runbook repair` hides this message, because it reports those hosts itself. */
   | 'hostsLeftOut'
   /** The host did not answer a query. */
   | 'unanswered'
   /** A reachable host has failed to answer a query twice. */
   | 'queryFailed'
-  /** The plan's steps rest on queries that got no answer, so no view offers them. */
+  /** The queries for the cluster's state got no answer. The planned steps are therefore unreliable, and are not shown. */
   | 'clusterUnseen'
-  /** An expression failed with the values of one host, and may work on another. */
+  /** A playbook expression could not be evaluated for one host, but may work for other hosts. */
   | 'failsOnOneHost'
-  /** The keys or values of a step's action are wrong. */
+  /** A playbook step has missing or conflicting keys, or an invalid value. */
   | 'invalidAction'
-  /** The finding rests on files, units or packages that simulated hosts do not know. */
+  /** The problem is meaningful only on real hosts, because it concerns files, units or packages that simulated hosts lack. */
   | 'realHostsOnly'
-  /** A step is left out of this plan, and may be in another. */
+  /** A step is skipped because its `before` or `after` key refers to a step that is not in this plan. */
   | 'skippedStep'
-  /** A command runs in every apply. */
+  /** A command has no check for whether it is needed, so it runs on every `runbook apply`. */
   | 'opaque'
-  /** A check that the playbook itself makes has failed. */
+  /** A check that the user wrote in the playbook has failed. */
   | 'ownCheck'
-  /** A variable has to be given, with `--set` or in the playbook. */
+  /** A variable has no value. The user must supply one with `--set` or in the playbook. */
   | 'valueMissing'
-  /** A step stands for a task that an import could not convert. */
+  /** A step is a placeholder for an Ansible task that `runbook import` could not convert. */
   | 'placeholder'
 
 /** The help text that `runbook explain` prints for an error or warning code. */
@@ -86,29 +95,33 @@ export interface FindingDoc {
   readonly title: string
   readonly severity: StoredFinding['severity']
   /**
-   * The work that the finding refuses as an error, and in whose plan it is shown otherwise. An error in the playbook needs
-   * no list, since it refuses every command. Nor does an error that only the refused command itself reports.
+   * The operations that this problem affects. An error blocks them, and a warning or note is shown in their plans.
+   * Not needed for an error in the playbook itself, which blocks every command.
+   * Not needed either for an error that is reported only by the command that it blocks.
    */
   readonly blocks?: readonly BlockedCommand[]
   /**
-   * True for an error that must not keep anybody from looking after a cluster that runs. It refuses `validate`, `plan`, `apply`
-   * and what `blocks` lists. All else does its work, and then reports the risk by its verdict or exit code.
+   * True for an error that must not prevent the maintenance of a running cluster. The error blocks `runbook validate`, `plan`,
+   * `apply` and the operations in `blocks`. Other commands run normally, and then report the risk in their summary or exit code.
    */
   readonly isRisk?: true
   readonly means?: Meaning
-  /** Beside that error, this one is left out: it only follows from it, and its help would mislead. */
+  /** The code of an error that can cause this error. If both occur, this error is hidden, because its advice would mislead. */
   readonly followsFrom?: `RB${number}`
   readonly why: string
   readonly fix: string
   /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */
   readonly acceptable?: true
-  /** The key by which an entry under `accept:` may be limited, besides `host`. Each such finding must have `data`. */
+  /**
+   * Lets an `accept:` entry for this code apply to a single volume or query, in addition to a single host. The reported error
+   * must then name that volume or query in its `data` field.
+   */
   readonly acceptablePer?: 'volume' | 'query'
   /** References for the rule: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }
 
-/** Returns `why`, and for a risk what it refuses. */
+/** Returns the explanation of an error code. For an error marked `isRisk`, appends which commands the error blocks. */
 export function describeFinding({ why, isRisk, blocks = [] }: FindingDoc): string {
   if (!isRisk) return why
   const exception = blocks.some(work => work !== 'apply') ? ', unless they would cause this harm' : ''
@@ -117,7 +130,7 @@ export function describeFinding({ why, isRisk, blocks = [] }: FindingDoc): strin
 
 export type FindingDocs = { readonly [code: `RB${number}`]: FindingDoc }
 
-/** Docs of what the products find on hosts. Each error must say what it blocks. */
+/** Help texts for problems that are detected on hosts. Each error must list the operations that it blocks. */
 export type HostFindingDocs = {
   readonly [code: `RB${number}`]: FindingDoc &
     ({ readonly severity: 'warning' | 'note' } | Required<Pick<FindingDoc, 'blocks'>>)

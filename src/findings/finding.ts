@@ -2,10 +2,10 @@ import type { StoredFinding } from '../plan/finding.ts'
 import type { Meaning, BlockedCommand } from './doc.ts'
 import { type Code, getFindingDoc, isCode } from './registry.ts'
 
-/** An error, warning or note that this version reports. Its code has a doc. */
+/** An error, warning or note whose code is known to this version of runbook. */
 export type Finding = StoredFinding<Code>
 
-/** Creates a finding with the severity of its doc. */
+/** Creates an error, warning or note. The severity is looked up in the help text for the code. */
 export function createFinding(
   code: Code,
   path: Finding['path'],
@@ -28,13 +28,16 @@ export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): 
   return isCode(code) && getFindingDoc(code).means === meaning
 }
 
-/** Turns the error of a risk into a warning, for a command that works on what runs. */
+/** Downgrades an error marked `isRisk` to a warning, so that it does not block maintenance such as a backup or a repair. */
 export function tolerateRisk(finding: Finding): Finding {
   const isRisk = finding.severity === 'error' && getFindingDoc(finding.code).isRisk
   return isRisk ? { ...finding, severity: 'warning', isRisk } : finding
 }
 
-/** Makes errors again of the tolerated risks whose harm this work would itself cause. */
+/**
+ * Some errors are downgraded to warnings so that they do not block maintenance. Turns such a warning back into an error if one of
+ * these operations would itself cause the harm that the warning describes.
+ */
 export function withRisksThatBlock(
   operations: readonly BlockedCommand[],
   findings: readonly Finding[],
@@ -46,7 +49,7 @@ export function withRisksThatBlock(
   })
 }
 
-/** Lists the tolerated risks, each once. */
+/** Returns the warnings that put the cluster at risk, without duplicates. */
 export function listRisks<F extends Pick<StoredFinding, 'code' | 'message' | 'isRisk'>>(
   findings: readonly F[],
 ): readonly F[] {
@@ -62,7 +65,11 @@ export function withoutErrorsCausedByOtherErrors(findings: readonly Finding[]): 
   return findings.filter(finding => !isCausedByOtherError(finding))
 }
 
-/** Keeps those findings of `apply` that concern other work too. Without a list on its doc, a finding may only warn of it. */
+/**
+ * Operations such as a restore reuse the host checks of `runbook apply`. This keeps the messages that matter for `operations`,
+ * according to the `blocks` list of each error code. A code without that list is kept only as a warning or note in a restore or
+ * recovery.
+ */
 export function selectApplyFindingsRelevantTo(
   operations: readonly BlockedCommand[],
   findings: readonly Finding[],
@@ -70,7 +77,7 @@ export function selectApplyFindingsRelevantTo(
   const rebuildsLikeApply = operations.includes('restore') || operations.includes('recover')
   return findings.filter(({ code, severity }) => {
     const { blocks: blockedOperations, isRisk } = getFindingDoc(code)
-    // Work that a risk does not block still reports it.
+    // A restore or recovery is not blocked by an error that blocks only `runbook apply`, but should still report the risk.
     if (isRisk && rebuildsLikeApply && !blockedOperations?.some(one => one !== 'apply')) return true
     if (blockedOperations) return operations.some(operation => blockedOperations.includes(operation))
     return rebuildsLikeApply && severity !== 'error'

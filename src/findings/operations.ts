@@ -3,7 +3,7 @@ import type { HostFindingDocs } from './doc.ts'
 const startEnginesAdvice =
   '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
 
-/** Docs about single operations: a start after a shutdown, an upgrade of engines, a test push, a garbage collection, a migration. */
+/** Help texts for errors of specific operations: cold start, engine upgrade, test push, garbage collection and migration. */
 export const operationsDocs = {
   RB0824: {
     followsFrom: 'RB1210',

@@ -1,6 +1,6 @@
 import type { FindingDocs } from './doc.ts'
 
-/** Docs about names, references and defaults that the playbook’s reader cannot resolve. */
+/** Help texts for errors about names, references and defaults in a playbook that cannot be resolved. */
 export const referencesDocs = {
   RB0201: {
     severity: 'error',

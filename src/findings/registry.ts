@@ -21,9 +21,9 @@ import { storageRulesDocs } from './storageRules.ts'
 import { textDocs } from './text.ts'
 import { volumeDocs, volumeRulesDocs } from './volumes.ts'
 
-/** Docs of the findings that the playbook's reader reports. */
+/** Help texts for the errors and warnings that are reported while a playbook is parsed. */
 export const readerDocs = { ...textDocs, ...referencesDocs }
-/** Docs of the findings that the products' rules report, without contacting a host. */
+/** Help texts for the errors and warnings of playbook validation, which contacts no host. */
 export const ruleDocs = {
   ...clusterRulesDocs,
   ...registryRulesDocs,
@@ -32,9 +32,9 @@ export const ruleDocs = {
   ...stackRulesDocs,
   ...volumeRulesDocs,
 }
-/** Docs of the rules that evaluate expressions, and are loaded only for a playbook that has some. */
+/** Help texts for the validation rules that evaluate expressions. Those rules are loaded only if the playbook has expressions. */
 export const expressionRuleDocs = { ...customStepsDocs, ...customServiceRulesDocs }
-/** Docs of the findings that depend on the state of the hosts, which offline validation cannot forecast. */
+/** Help texts for the errors and warnings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostDocs = {
   ...hostsDocs,
   ...clusterDocs,
@@ -59,7 +59,7 @@ const docs = {
   ...operationsDocs,
 }
 
-/** A code such as 'RB0312', never reused. `runbook explain RB0312` prints its doc. */
+/** An error code such as 'RB0312'. Codes are never reused. `runbook explain RB0312` prints the code's help text. */
 export type Code = keyof typeof docs
 
 export type RuleDoc = FindingDoc & { readonly code: Code }
@@ -72,7 +72,6 @@ export function getFindingDoc(code: Code): FindingDoc {
   return docs[code]
 }
 
-/** Lists all docs, sorted by code. */
 export function listFindingDocs(): readonly RuleDoc[] {
   return Object.keys(docs)
     .filter(isCode)

@@ -1,6 +1,6 @@
 import type { FindingDocs } from './doc.ts'
 
-/** Docs about the playbook’s DTR or open registry. */
+/** Help texts for errors in the playbook's `dtr:` and `registry:` sections. */
 export const registryRulesDocs = {
   RB0310: {
     severity: 'error',

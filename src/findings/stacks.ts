@@ -2,7 +2,7 @@ import type { HostFindingDocs, FindingDocs } from './doc.ts'
 
 const STACK_DEPLOY = 'https://docs.docker.com/engine/swarm/stack-deploy/'
 
-/** Docs of the rules for stacks. */
+/** Help texts for errors in the playbook's `stacks:` section. */
 export const stackRulesDocs = {
   RB1301: {
     severity: 'error',
