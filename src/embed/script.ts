@@ -1,4 +1,5 @@
-// Turns `.sh` files into the text that hosts get. Only the sources read files: the build puts each text in place of its call.
+// Loads the `.sh` files that are sent to hosts. The files are read only when runbook runs from source. The build replaces each
+// call with the text of the script.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
@@ -25,7 +26,10 @@ export function readScript(pathInSrc: string): string {
     .join('')
 }
 
-/** Replaces each `@NAME@` and `@name.key@`. Nothing is quoted, so a user's values must be passed as arguments instead. */
+/**
+ * Replaces the placeholders `@NAME@` and `@name.key@` in a script with constants. The values are not shell-quoted, so never
+ * insert user input this way. Pass user input as script arguments instead.
+ */
 export function fillConstants(script: string, constants: Constants = {}): string {
   return script.replaceAll(PLACEHOLDER, (placeholder, name: string, key: string) => {
     const constant = constants[name]

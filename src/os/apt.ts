@@ -2,7 +2,7 @@ import { embedScript } from '../embed/script.ts'
 
 export const APT = embedScript('os/apt.sh')
 
-/** The environment in which `apt` lets needrestart do what the host's settings say. */
+/** By default, our `apt` wrapper keeps needrestart from restarting services. These environment variables lift that block. */
 export const WITH_NEEDRESTART = { NEEDRESTART_SUSPEND: '' }
 
 export const aptScript = `${APT}

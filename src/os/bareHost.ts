@@ -8,10 +8,10 @@ export interface OsState {
   hostname: string
   /** The IP address or DNS name by which playbooks know the host. */
   address: string
-  /** The addresses of its interfaces, if they do not follow from `address` (simulated/state/addresses.ts). */
+  /** The IP addresses of the host's network interfaces. By default they are derived from `address`. */
   ip?: string
   privateIp?: string
-  /** Addresses and DNS names that it has taken over from other machines. */
+  /** IP addresses and DNS names that this host has taken over from other machines. */
   aliases?: string[]
   distribution: string
   release: string
@@ -41,7 +41,7 @@ export interface OsState {
 export type BareHostOptions = Partial<OsState> & {
   /** Version of a Docker Engine that is already installed and running. */
   readonly engine?: string
-  /** Version of the engine's packages, on a system that is newer than the default. */
+  /** The Docker Engine version in the host's package repository. Set if the playbook needs a newer version than the default. */
   readonly offeredEngine?: string
 }
 

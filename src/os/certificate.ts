@@ -1,9 +1,9 @@
-// The certificate that a server shows to its clients.
+// Reads the validity dates of the TLS certificate that a server presents.
 import type { Fact } from '../plan/fact.ts'
 import { createScriptProbe } from './scriptCall.ts'
 import { isEndingSoon, type Validity } from '../plan/limits.ts'
 
-/** Hosts have curl, and may lack openssl. */
+/** Reads the certificate's dates with curl, because openssl may not be installed on the host. */
 const SCRIPT = `date +%s
 LC_ALL=C curl --silent --insecure --verbose --head --globoff --max-time 5 --output /dev/null "$1" 2>&1 | grep -E '^[*].*(start|expire) date:|^< HTTP'`
 

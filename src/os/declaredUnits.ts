@@ -4,11 +4,14 @@ import type { Topology } from '../playbook/topology.ts'
 
 export interface DeclaredUnit {
   readonly unit: string
-  /** The package that brings the unit along. If absent, the playbook does not install the unit, so it is there already. */
+  /** The package that installs the systemd unit. If absent, the playbook does not install the unit, so it is assumed to exist. */
   readonly package?: string
 }
 
-/** Tells where a simulated host gets the units of its declared services from. A unit whose file a step writes is left out. */
+/**
+ * Lists the systemd units of the playbook's `services:` on one host, each with the package that installs it. Used to set up a
+ * simulated host. A unit is omitted if a playbook step writes its unit file.
+ */
 export function listDeclaredUnits(
   { services = [], steps = [] }: Topology,
   host: string,

@@ -8,7 +8,7 @@ import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } fr
 import { isIpAddress } from '../plan/ip.ts'
 import { sha256Hex } from '../plan/canonical.ts'
 
-/** Host scripts use what GNU, uutils and BusyBox share, except that backups and restores need GNU's build of these programs. */
+/** Our shell scripts work with GNU, uutils and BusyBox tools. But backups and restores need the GNU versions of these two. */
 const GNU_TOOLS = ['tar', 'find']
 
 const MACHINE = embedScript('os/machine.sh', { GNU_TOOLS: GNU_TOOLS.join(' ') })
@@ -23,7 +23,7 @@ export const machineFact: Fact<{
   readonly curl: boolean
   /** True if runbook's commands run as root on the host. */
   readonly root: boolean
-  /** The programs of `GNU_TOOLS` that are missing, or are BusyBox's. */
+  /** The required GNU tools (`tar`, `find`) that are missing on the host, or are provided by BusyBox. */
   readonly lacks?: readonly string[]
   /** Set if AppArmor keeps curl from Docker's socket. */
   readonly curlConfined?: true
@@ -57,7 +57,10 @@ export const machineFact: Fact<{
 
 const IDENTITY = embedScript('os/identity.sh')
 
-/** Tells machines apart, whatever address leads to them. Clones of one image may share an id, but not their addresses too. */
+/**
+ * Identifies a machine regardless of the address at which it is reached. Machines cloned from the same disk image may have the
+ * same id, so the result includes the IP addresses, which tell clones apart.
+ */
 const identityFact: Fact<{ readonly id: string; readonly addresses: readonly string[] }> = {
   name: 'os.identity',
   about: "The machine's identity: {id, addresses}. The id is a digest of its machine id and its hostname.",
@@ -67,7 +70,7 @@ const identityFact: Fact<{ readonly id: string; readonly addresses: readonly str
   parse(exit) {
     const fields = parseKeyValueLines(exit.stdout)
     const addresses = fields.get('addresses')?.split(' ').filter(isIpAddress).sort()
-    // systemd asks that the machine id itself never leaves the machine.
+    // Hash the value, because systemd asks that /etc/machine-id be kept confidential.
     return addresses && { id: sha256Hex(`runbook ${fields.get('id')}`).slice(0, 16), addresses }
   },
 }
@@ -220,7 +223,8 @@ export const packageFact: Fact<{ readonly version: string }> = {
   shellCheck(_, is) {
     const wanted = pickExpected(is, 'version')
     const missing = ['1||*no packages found matching*', '1|package * is not installed|*', '0|[uihrp][nc] |*']
-    // rpm's line ends with an epoch, so a pinned version of it is left to the parser.
+    // rpm's output has an extra field for the epoch, so this pattern never matches a pinned rpm version. `parse` decides that
+    // case.
     return wanted && joinShellCheck(['0|[uihrp]i |', globForValue(wanted.version, '[0-9]*'), '|'], missing)
   },
 }

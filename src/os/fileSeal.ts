@@ -1,4 +1,7 @@
-/** A plan hides the lines of a host's file that it replaces. The file's seal is among its facts, so that an approval covers them too. */
+/**
+ * When a plan replaces a file on a host, it does not show the old lines. The plan stores a keyed digest ("seal") of the old file
+ * instead, so that an approval of the plan becomes invalid if those lines change.
+ */
 import { embedScript } from '../embed/script.ts'
 import { createScriptProbe } from './scriptCall.ts'
 import { getProperty, objectOrEmpty, requireStringArg } from './text.ts'
@@ -20,7 +23,7 @@ export const sealFact: Fact<{ readonly seal: string }> = {
   },
 }
 
-/** Asks for the seals of the existing files that the steps will change. */
+/** Returns a query for the keyed digest ("seal") of each existing file that the steps will change. */
 export function listSealQueries(steps: readonly Step[], facts: Facts): readonly FactRef[] {
   return steps
     .flatMap(({ goal }) => goal)
@@ -43,7 +46,10 @@ function wouldReplaceText(check: Check, facts: Facts): boolean {
   return oldText !== undefined && oldText !== null && !checkHolds(check, facts)
 }
 
-/** A file's checksum stays in a saved plan only if the plan itself has it. From any other, a password in the file could be guessed. */
+/**
+ * Blanks a file's checksum before it is stored in a saved plan, because a password in the file could be brute-forced from it. A
+ * checksum that one of the plan's checks expects is kept, since the plan contains it anyway.
+ */
 export function concealChecksum(answer: Json, expected: readonly Json[]): Json {
   const isExpected = expected.some(is => getProperty(is, 'sha256') === getProperty(answer, 'sha256'))
   return isExpected ? answer : { ...objectOrEmpty(answer), sha256: '' }

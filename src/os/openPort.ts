@@ -3,7 +3,10 @@ import { requireStringArg } from './text.ts'
 
 export const PORT_SCRIPT_NAME = 'runbook-os-port'
 
-/** A dead machine is silent. That is an answer, so it must not end with 124, which means that the query was cut off. */
+/**
+ * Connecting to a dead machine times out, and `timeout` then exits with 124. runbook would take that code to mean that the query
+ * itself timed out, so the script exits with 1 to report the port as closed.
+ */
 const SCRIPT = `timeout "$1" bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$2" "$3"; code=$?
 [ $code != 124 ] || { echo 'connect: timed out' >&2; exit 1; }
 exit $code`

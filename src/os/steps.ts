@@ -72,7 +72,7 @@ interface InstallOptions {
   readonly mayRemoveConflicts: boolean
   /** True to fetch the packages into the package manager's cache, and install nothing. */
   readonly onlyDownloads: boolean
-  /** The script that takes the arguments of `apt-get install`. */
+  /** A wrapper command to run instead of `apt-get`. It receives the same arguments. */
   readonly aptInstall: readonly string[] | undefined
 }
 

@@ -3,8 +3,8 @@ import type { Op } from '../plan/step.ts'
 import { scriptOp } from './scriptCall.ts'
 
 /**
- * Defines the shell function `start_unit VERB UNIT [CHECK]`. If systemctl or the check fails, it prints the unit's journal
- * since the start, without repetitions. systemd limits starts, even those that succeed, until `reset-failed` clears the count.
+ * Defines the shell function `start_unit VERB UNIT [CHECK]`. On a failure, the function prints the unit's new log lines, without
+ * duplicates. It calls `reset-failed` first, because systemd's start rate limit counts successful starts too.
  */
 export const START_UNIT = `start_unit() {
   began=$(date '+%F %T')
@@ -28,8 +28,8 @@ export function buildStartOp(unit: string, timeoutSeconds: number): Op {
 export const RESTART_SCRIPT_NAME = 'runbook-os-restart'
 
 /**
- * Restarts a unit that tells systemd when it is ready.
- * @param unless a shell condition under which the restart is needless
+ * Restarts a systemd unit. Meant for units that notify systemd when they are ready.
+ * @param unless a shell condition; if it is true, the restart is skipped
  */
 export function buildRestartOp(unit: string, timeoutSeconds: number, unless: string): Op {
   const script = `${START_UNIT}\n${unless} || start_unit restart "$1"`
