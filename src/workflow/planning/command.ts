@@ -9,7 +9,7 @@ import type { PlanCommand } from '../runs/runFolder.ts'
 
 /** A command that changes hosts, with everything that determines its plan. */
 export interface Command {
-  /** The command as its run stores it. Undefined means `runbook apply`. */
+  /** The command's name and arguments, as they are saved with the run. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
   readonly purpose: Purpose
   readonly products: readonly Product[]
@@ -19,16 +19,19 @@ export interface Command {
   readonly skipsUnneededHosts?: true
   readonly excludedHostsHelp?: string
   /**
-   * Data with secret references for steps that are planned only after the hosts have answered.
-   * These secrets are read up front too.
+   * Extra settings to scan for secret references, such as the restic settings. The steps that need these secrets are planned only
+   * after the hosts have answered, but the secrets must be read up front with all others.
    */
   readonly alsoNeeded?: unknown
-  /** Lists the data in a restore's backup that the given topology can take. */
+  /** For a restore: lists the data in the backup that can be restored into the given cluster configuration. */
   readonly listRestorable?: (topology: Topology) => readonly string[]
   /** For a full restore, the registry that was backed up. */
   readonly registryOfBackup?: BackupSet['registry']
-  /** Tells whether a stopped cluster first gets a plan that only starts it. The command is then planned again. */
+  /**
+   * Returns true if this command should start a stopped cluster before doing its own work.
+   * In that case runbook first makes a plan that just starts the cluster, and plans the command again afterwards.
+   */
   readonly startsCluster?: (planned: Planned) => boolean
-  /** True for a stage of a repair, which is refused if it would change a healthy member. */
+  /** True if the plan must be refused when it would change a healthy cluster member. Set for the stages of `runbook repair`. */
   readonly sparesHealthyMembers?: boolean
 }

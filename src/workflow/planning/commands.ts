@@ -1,4 +1,4 @@
-// The commands besides `apply`, as `planFor` takes them.
+// Defines how each command other than `runbook apply` is planned: recover, restore, backup and so on.
 import type { HostName } from '../../plan/step.ts'
 import { listCollectProducts } from '../../procedures/catalog/forCollect.ts'
 import { productsForConverge } from '../../procedures/catalog/forConverge.ts'
@@ -13,7 +13,10 @@ import { listProductsForBackup } from '../backups/backups.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Command } from './command.ts'
 
-/** Starts what is stopped and sets up what is missing: the steps of `apply` that change no healthy member. */
+/**
+ * The stage of `runbook repair` that starts what is stopped and installs what is missing.
+ * It uses the steps of `runbook apply`, except for steps that would change a healthy cluster member.
+ */
 export const convergeCommand: Command = {
   by: { verb: 'converge' },
   purpose: 'converge',
@@ -44,7 +47,8 @@ export function buildRestoreCommand(source: RestoreSource, from?: string): Comma
     purpose: 'restore',
     products: from === undefined ? productsForRestore(source) : productsForCopy(source),
     ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
-    // A stage of `repair` never applies an edit of the playbook.
+    // With `listRestorable`, a restore may apply pending playbook edits in order to bring back more data.
+    // `runbook repair` must never apply such edits, so it does not get this function.
     ...(!isStage && { listRestorable: topology => listRestorableData(topology, source) }),
     ...(!only && from === undefined && { registryOfBackup: source.set.registry }),
     alsoNeeded: hasSnapshots(source) && source.restic,
@@ -73,5 +77,5 @@ export const buildCollectCommand = (untagged: boolean | undefined): Command => (
   products: listCollectProducts(untagged),
 })
 
-/** Every host must answer. A skipped one would stay a member of the deleted swarm. */
+/** `runbook reset` deletes the swarm. Every host must be reachable, because a skipped host would still act as a member. */
 export const resetCommand: Command = { by: { verb: 'reset' }, purpose: 'reset', products: resetProducts }

@@ -1,4 +1,5 @@
-// Decides the state of a stopped run. `status`, `resume` and the advice after a failure all use this decision.
+// Decides whether a stopped run can be resumed, needs a new plan, or should be abandoned.
+// `runbook status`, `runbook resume` and the advice after a failed run all use this decision.
 import { isDeepStrictEqual } from 'node:util'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -30,8 +31,8 @@ import type { StoredRun } from '../runs/runFolder.ts'
 export type DiagnosedCluster = ObservedPlaybook & { readonly diagnosis: Diagnosis }
 
 /**
- * `status` passes the diagnosed cluster, and asks what is best.
- * `resume` passes a connection, and asks only whether resuming would do harm.
+ * The two ways of asking about a stopped run. `runbook status` passes the diagnosed cluster, to learn the best next action.
+ * `runbook resume` passes a connection to the hosts, to learn whether resuming would do harm.
  */
 export type RunQuestion =
   | { readonly cluster: DiagnosedCluster; readonly isOldPlanUnwanted?: boolean }
@@ -42,9 +43,9 @@ export type RunQuestion =
     }
 
 export interface RunJudgment {
-  /** Whether the old plan can go on. */
+  /** The run's state, judged only by whether its original plan can be resumed. */
   readonly ofOldPlan: RunState
-  /** Like `ofOldPlan`, but also considers whether a new plan would be accepted. The advice follows from this state. */
+  /** The run's state, taking into account whether a new plan would be accepted instead. The user's advice is based on this. */
   readonly state: RunState
   readonly evidence: RunEvidence
 }
@@ -64,7 +65,7 @@ export async function judgeStoppedRun(
       : await readHostEvidence(run, question.connection)),
     ...readFolderEvidence(run),
     edited: isEdited ? await explainEditedSteps(run, io, assumedDone) : undefined,
-    // Resuming with an edit makes a new plan, which detects lost data itself.
+    // `runbook resume --edited` makes a new plan, and planning detects lost data anyway, so skip the check in that case.
     lostData: takesEdit ? undefined : await explainLostData(run, io, cluster),
   }
   const needsNoNewPlan = 'isOldPlanUnwanted' in question && question.isOldPlanUnwanted
@@ -74,8 +75,8 @@ export async function judgeStoppedRun(
 }
 
 /**
- * Reads the evidence from the hosts, plus what only affects the advice and does not make `resume` refuse: that the run was
- * abandoned, or would fail again.
+ * Asks the hosts what has happened since the run stopped. Also checks whether the run was abandoned or would fail again.
+ * Those two checks affect the advice of `runbook status`, but never make `runbook resume` refuse.
  */
 async function readSignsForAdvice(
   run: StoredRun,
@@ -92,7 +93,8 @@ async function readSignsForAdvice(
   const gone = ofHosts.silentHosts?.find(host => !lockableHosts(playbook.topology).includes(host))
   const journal = replayJournal(run)
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
-  // A local file can change without changing the playbook's meaning. The step that noticed it then counts as interrupted.
+  // A local file that a step uploads may have changed even though the playbook does not count as edited.
+  // The journal records a step that ran into such a file as interrupted, so check the files in that case too.
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
   return {
     ...ofHosts,
@@ -107,7 +109,10 @@ async function readSignsForAdvice(
   }
 }
 
-/** Plans the run's command again, and adds whether that plan is accepted and agrees with the rest of the run. */
+/**
+ * Plans the run's command again from the hosts' current state.
+ * Adds to `signs` whether the new plan would be accepted, and whether it conflicts with the remaining steps of the old plan.
+ */
 async function addSignsOfNewPlan(
   signs: RunEvidence,
   run: StoredRun,
@@ -124,7 +129,8 @@ async function addSignsOfNewPlan(
   // Never advise replanning a reset: following advice must not start the removal of a cluster.
   if (origin.by?.verb === 'reset') return abandonIfOutdated('; type the reset again if it is still wanted')
   const rest = getUnfinishedWork(run, replayJournal(run))
-  // If the `--set` values differ from the run's, a new plan would differ too, although nothing is wrong with the run.
+  // If the run used other `--set` values than this command does, the old and new plans would differ even though nothing is wrong
+  // with the run. Do not compare the plans in that case.
   const canCompare = cluster
     ? isDeepStrictEqual(origin.set ?? [], cluster.playbook.set) && !signs.namedRestore?.isDataBack
     : findNextLoss(plan, rest) !== undefined

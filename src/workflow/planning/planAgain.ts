@@ -36,7 +36,8 @@ export async function planRunAgain(run: StartedRun, givenIo: Io): Promise<PlanTr
     await sessions.closeAll()
     if (listMissingHosts(planned).length > 0) return { isAccepted: false, newPlan: undefined }
     const errors = listErrors(observation)
-    // Ignore a demand for a fresh backup: the run had one when it began, and its own changes have outdated it.
+    // When picking the error to report, skip the error that demands a fresh backup.
+    // The run had a fresh backup when it began, and that backup is outdated only because of the run's own changes.
     const refusal = errors.find(finding => !means(finding, 'backupRequired'))?.message
     return { isAccepted: errors.length === 0, newPlan: { ...observation, refusal } }
   } catch (error) {
@@ -46,7 +47,10 @@ export async function planRunAgain(run: StartedRun, givenIo: Io): Promise<PlanTr
   }
 }
 
-/** Returns undefined for a command that does not consist of a single plan: a fetch, a test restore or a migration. */
+/**
+ * Rebuilds the playbook and the command that a run was started with.
+ * Returns undefined for commands that do not consist of a single plan: fetching backups, a test restore or a migration.
+ */
 async function loadCommandOfRun(run: StartedRun, io: Io): Promise<[ValidPlaybook, Command] | undefined> {
   const { plan, origin } = run
   const { by } = origin
@@ -74,7 +78,7 @@ async function loadCommandOfRun(run: StartedRun, io: Io): Promise<[ValidPlaybook
     return [playbook, buildBackupCommand(playbook, by.set, false)]
   const recipe = by.verb === 'recover' ? findRecipeByName(by.recipe) : undefined
   if (!recipe) return undefined
-  // A host that the run has given up may be back, with its data.
+  // A host that the run declared lost may have come back with its data, so check again which hosts are unreachable.
   const lost = await listSilentHosts(playbook, playbook.without, io)
   return [{ ...playbook, without: lost }, buildRecoverCommand(recipe, lost)]
 }

@@ -14,7 +14,10 @@ import { warnOfUnseenCluster } from '../observe/unseen.ts'
 import type { Command } from './command.ts'
 import { planTowardBaseline } from './towardRecord.ts'
 
-/** The plan of a command, and its findings. `command` is the one that starts the cluster, if that has to come first. */
+/**
+ * A command's plan, with its errors and warnings. If a stopped cluster has to be started first, this is the plan for starting it,
+ * and `command` is that start command instead of the requested command.
+ */
 export interface CommandPlan extends Planned {
   readonly command: Command
   /** The hosts that may be unreachable. If any other host is unreachable, the plan cannot run. */

@@ -27,7 +27,8 @@ const rejoinsNoHost = ({ by }: Command, { hosts }: Planned): boolean =>
 
 /**
  * Reads the hosts and makes a command's plan.
- * Repairs, restores, backups and garbage collections plan toward the baseline, and other commands toward the playbook.
+ * Repairs, restores, backups and garbage collections are planned from the configuration that was last applied (the "baseline"),
+ * which leaves out pending playbook edits. All other commands are planned from the playbook as it is written.
  */
 export async function planTowardBaseline(command: Command, look: Look): Promise<Planned> {
   const { by, purpose } = command
@@ -39,7 +40,8 @@ export async function planTowardBaseline(command: Command, look: Look): Promise<
   const movesVolume = by?.verb === 'restore' && by.only?.to !== undefined
   if (!TOWARD_BASELINE.includes(purpose) || movesVolume) return asWritten
   const { playbook, hosts } = asWritten
-  // A backup queries only the hosts with data. If an edit has replaced those hosts, the record must be read from the others.
+  // The hosts store the configuration that was last applied, but a backup queries only the hosts that should hold data.
+  // If a playbook edit has replaced those hosts, that configuration must be read from the remaining hosts.
   const mayHaveMissedRecord =
     purpose === 'backup' &&
     isRefused(asWritten) &&
@@ -59,8 +61,9 @@ export async function planTowardBaseline(command: Command, look: Look): Promise<
   const neededEdit = warnIfRestoreNeedsEdit(command, look.playbook, baseline)
   if (neededEdit) return withFindings(asWritten, [neededEdit])
   const planned = withLockAgainstConcurrentApply(await read(baseline), asWritten)
-  // Fall back to the playbook if only its plan is accepted. A backup older than the baseline may need hosts or ids that only the
-  // playbook names. And if an edit lists a removed host again, `apply` is refused until that host has rejoined.
+  // If the plan for the last applied configuration is refused, try the edited playbook instead. This helps in two cases:
+  // - An old backup may need hosts or ids that appear only in the edited playbook.
+  // - An edit may list a removed host again, and `runbook apply` is refused until that host has rejoined.
   const mayNeedEdit = purpose === 'restore' || rejoinsNoHost(command, planned)
   const fitsOnlyPlaybook = mayNeedEdit && isRefused(planned) && !isRefused(asWritten)
   await (fitsOnlyPlaybook ? planned : asWritten).hosts.sessions.closeAll()
@@ -72,7 +75,10 @@ function withFindings({ playbook, hosts }: Planned, findings: readonly Finding[]
   return { playbook, hosts: { ...hosts, observation } }
 }
 
-/** Returns a warning if the backup set has data for a part that the playbook declares, and that was never applied to these hosts. */
+/**
+ * The backup may hold data for a component that the playbook declares, but that was never applied to these hosts.
+ * Restoring that data means applying the pending playbook edit, so this returns a warning about it.
+ */
 function warnIfRestoreNeedsEdit(
   { listRestorable }: Command,
   playbook: ValidPlaybook,
@@ -87,15 +93,19 @@ function warnIfRestoreNeedsEdit(
 const requiringSecrets = ({ lacksSecrets: _mayDoWithoutSecrets, ...stack }: StackSpec): StackSpec => stack
 const keepingDeployedValues = (stack: StackSpec): StackSpec => ({ ...stack, keepsReleasedValues: true })
 
-/** A repair that deploys a stack keeps the values that a pipeline has released, and needs the stack's secrets. */
+/**
+ * Prepares the stacks for being redeployed by a repair. Each stack keeps the variable values of its current release, such as
+ * values set by a CI pipeline, and all of its secrets must be available.
+ */
 function withStacksToRedeployAsIs(playbook: ValidPlaybook): ValidPlaybook {
   const stacks = playbook.topology.stacks?.map(requiringSecrets).map(keepingDeployedValues)
   return stacks ? { ...playbook, topology: { ...playbook.topology, stacks } } : playbook
 }
 
 /**
- * If an edit replaces every member, the baseline's plan may share no host with those that `apply` locks and `status` queries.
- * It then locks those hosts too.
+ * If a playbook edit replaces every cluster member, a plan for the last applied configuration may use none of the hosts that
+ * `runbook apply` locks and `runbook status` queries.
+ * Those commands would not notice the run, so make the plan lock their hosts too.
  */
 function withLockAgainstConcurrentApply(planned: Planned, asApplyPlansIt: Planned): Planned {
   const { playbook, hosts } = planned
