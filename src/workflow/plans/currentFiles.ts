@@ -35,8 +35,9 @@ interface PlannedFile {
 }
 
 /**
- * Returns the texts for a plan's diffs. Readers of a comment, a log or a saved plan may have no account on the host, so `anybody`
- * sees only lines from the playbook. The `operator` at a terminal also sees the lines of world-readable files.
+ * Returns the file contents to show in a plan's diffs, depending on who will read them.
+ * - 'anybody' sees only lines from the playbook, since readers of a comment, log or saved plan may have no account on the host.
+ * - 'operator', the user at the terminal, can also see the existing lines of world-readable files.
  */
 export type ShowFiles = (reader: 'anybody' | 'operator') => SavedPlan['present']
 
@@ -69,7 +70,8 @@ export async function readCurrentFiles(
     ...edits.flatMap(({ before, after }) => [before, after]),
     ...remarkQueries.map(({ ref }) => ref),
   ]
-  // A restore's plan may name the host of its backup, which the playbook may lack. A finding then refuses the plan.
+  // A restore's plan may refer to a host that is named in the backup but missing from the playbook.
+  // Such a plan is refused with an error anyway, so do not query that host.
   const ofKnownHosts = queries.filter(({ host }) => Object.hasOwn(plan.hosts, host))
   const { facts } = await readFactsFromHosts(ofKnownHosts, runtime, sessions)
   /** Returns a file's text with secrets redacted: null if the file does not exist, undefined if it could not be read. */
@@ -104,7 +106,7 @@ export async function readCurrentFiles(
     for (const { ref, name, exists, isPrivate, after, copy } of files) {
       const before = exists ? getText(ref) : null
       if (before === undefined) continue
-      // Another step may write the same file without a secret.
+      // Look the file up by name: even if this step writes no secret, another step may write a secret to the same file.
       const withoutHostLines = secretFiles.get(name)
       const hidesOldLines = isPrivate || reader === 'anybody' || withoutHostLines !== undefined
       if (copy)

@@ -18,7 +18,10 @@ export interface CustomCommandSimulation {
 const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on simulated hosts' }
 
-/** Simulates the playbook's own commands. A command that cannot be simulated is assumed to have had its intended effect, or to pass if it is waited for. */
+/**
+ * Simulates the shell commands that the user wrote in the playbook. A command that the simulator does not know is assumed to have
+ * had its intended effect. An unknown command in a `waitFor` step is assumed to succeed.
+ */
 export function simulateCustomCommands(
   plan: Pick<Plan, 'steps'>,
   simulators: readonly Simulator[],
@@ -66,7 +69,7 @@ export function simulateCustomCommands(
       }
       if (run !== undefined) {
         current.shared[getDoneFlag(run.step)] = true
-        // A command that is not simulated may have created a network.
+        // The unknown command might have created a Docker network, so a missing network must no longer count as an error.
         current.shared['knowsAllNetworks'] &&= false
         for (const goal of run.step.goal) {
           const path = getProperty(goal.args, 'path')
@@ -90,7 +93,8 @@ function runFirstMatchingSimulator(
   host: string,
   simulation: Simulation,
 ): ReturnType<Simulator> {
-  // Later steps read a registered output, so the command inside that wrapper is simulated if it is known.
+  // A command whose output is saved for later steps (`register`) runs inside a wrapper script.
+  // Those steps need the output, so also simulate the wrapped command if a simulator knows it.
   const within = line.argv.includes(REGISTER_SCRIPT_NAME)
     ? (inner: CommandLine) => runFirstMatchingSimulator(simulators, inner, host, simulation)
     : undefined

@@ -33,7 +33,7 @@ function listDifferences(was: Json | undefined, is: Json | undefined, key = ''):
 
 const compare = (was: unknown, is: unknown) => listDifferences(was as Json, is as Json)
 
-/** Maps each secret's new reference to the one that the earlier playbook had in its place. */
+/** Finds the secrets whose reference (such as `env:NAME`) was edited in the playbook. Maps each new reference to the old. */
 export function mapMovedSecrets(
   earlier: ValidPlaybook,
   playbook: ValidPlaybook,

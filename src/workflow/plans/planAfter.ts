@@ -44,7 +44,7 @@ export async function planAfter(
     hosts: { ...earlier.topology.hosts, ...playbook.topology.hosts },
     secret: (reference: string) => simulated.secret(moved.get(reference) ?? reference),
   }
-  // A renamed host is the same machine.
+  // If the playbook has renamed a host but kept its address, connect to the simulated host under its old name.
   const dropped = Object.values(earlier.topology.hosts).filter(({ name }) => !playbook.topology.hosts[name])
   const earlierNames = new Map(dropped.map(host => [host.address, host.name]))
   const sessions = openSessions(runtime.hosts, host =>
@@ -77,7 +77,7 @@ export async function planAfter(
   return {
     observation,
     edit: summarizeEdit(earlier, playbook),
-    // The simulated hosts have only what the earlier playbook wrote.
+    // Show the full diffs. That is safe, because simulated hosts contain only files that the earlier playbook wrote.
     present: (await readCurrentFiles(observation, runtime, sessions))('operator'),
     earlierFindings: before.findings,
   }

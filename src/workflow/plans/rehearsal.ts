@@ -180,8 +180,8 @@ export async function rehearsePlan(
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))
   const missingIds = realIds.filter(id => !simulatedIds.includes(id))
-  // A plan made offline assumes empty hosts, so it may contain steps that are already done on the simulated hosts. Count
-  // those steps in `held`, and tolerate them. Any other difference between the two plans is an error.
+  // An offline plan assumes empty hosts, so it may contain steps that are already done on the simulated hosts.
+  // Tolerate those steps, and count them in `held`. Any other difference between the given and the simulated plan is an error.
   const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
   if (held === 0 && extraIds.length + missingIds.length > 0)
     throw new CommandError(

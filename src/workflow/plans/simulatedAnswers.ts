@@ -9,7 +9,10 @@ interface Members {
   [name: string]: Members | string
 }
 
-/** A simulated request registers `{}`. Whoever reads that gets a made-up text for each member that a later step inserts. */
+/**
+ * Simulated HTTP steps always get `{}` as their response, but later steps may read fields from that response.
+ * Returns a simulator that fills in a made-up string for each field that a later step reads.
+ */
 export function simulateAnswersOfRequests(steps: readonly Step[]): InstantSimulator {
   const answersByKey = new Map<string, Members>()
   if (steps.some(({ kind }) => kind === 'step.http'))
