@@ -34,7 +34,7 @@ export async function closeRun(
   if (findReplacingRun(stored.at) === undefined) await finishCleanups(stored, silentHosts, args, io)
   const run = loadRun(runsDir, stored.at.id)
   await abandon({ run: run.at.id, runsDir, yes: true, nesting: args.nesting }, { ...io, out: io.err })
-  // The run may have succeeded, and its controller died before checking the result.
+  // All steps may have succeeded, with runbook being killed just before it verified the result. Verify the result now.
   if (replayJournal(run).outcome === 'done') await concludeRun(run, args, io)
   return run
 }

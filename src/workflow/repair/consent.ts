@@ -1,4 +1,4 @@
-/** The confirmation prompts of a repair. `--yes` covers only the stages that lose no host and no data. */
+/** The confirmation prompts of `runbook repair`. `--yes` does not cover declaring a host lost or discarding data. */
 import {
   confirmPlan,
   countIrreversible,
@@ -28,8 +28,8 @@ export interface Consent {
   readonly isUnattended: boolean
   hasAgreedToRepair: boolean
   /**
-   * Set once the operator confirms replacing machines.
-   * That covers all later stages, unless they give up more hosts or restore another backup.
+   * Set once the user has confirmed that dead machines are replaced by new machines.
+   * Later stages of the repair then need no confirmation, unless they declare more hosts lost or restore another backup.
    */
   hasAgreedToSuccessors?: true
   readonly givenUp: HostName[]
@@ -37,16 +37,19 @@ export interface Consent {
   readonly survivor?: HostName | undefined
 }
 
-/** Thrown if a loss was not agreed to. The stages that lose nothing may still run. */
+/** Thrown if the user has not agreed to losing a host or data. The repair may still run its other, harmless stages. */
 export class LossNotAgreed extends CommandError {}
 
-/** True if the stage is known to give up a host or to go back to older data, and nobody has agreed to that. */
+/** True if a repair stage would declare a host lost or restore an older backup, and the user has not agreed to that yet. */
 export function needsConsentToLoss({ repair, givesUp = [] }: Stage, consent: Consent): boolean {
   const isUnagreedRestore = repair.verb === 'restore' && !consent.backupNames.includes(repair.set)
   return isUnagreedRestore || givesUp.some(host => !consent.givenUp.includes(host))
 }
 
-/** Carries over the consent that a closed run was started with: the hosts it declared lost, and the backup of a full restore. */
+/**
+ * When a repair takes over from an unfinished run, the user need not confirm the same losses twice.
+ * This copies into `consent` the hosts that the run declared lost, and the backup that it was restoring in full.
+ */
 export function adoptConsentOf({ origin: { by, fetched }, plan }: StartedRun, consent: Consent): void {
   // A run that was fetched from a host could be forged, so its consent is not trusted.
   if (fetched) return
@@ -159,7 +162,7 @@ export async function requireNamedSurvivor(
   )
 }
 
-/** Asks once for the whole repair, and again for each plan that cannot be undone. */
+/** Prompts for confirmation once per repair, and again before each plan that has an irreversible step. */
 async function askWhetherRepairMayGoOn(
   report: PlanReport | undefined,
   consent: Consent,

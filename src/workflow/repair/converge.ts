@@ -20,7 +20,8 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   rememberFlagsOfPlan(saved, file, io)
   const playbook = await loadValidPlaybook(args, io, false, args.without)
-  // A stopped cluster needs two plans: one to start it, and one for the rest. Only the first can have been saved.
+  // A stopped cluster needs two plans: the first starts it, and the second does the remaining work.
+  // A saved plan can only be the first, so do not compare the second plan with it.
   let expected = saved
   const request: PlanRequest = {
     playbook,

@@ -1,6 +1,6 @@
 /**
- * The stages that declare replaced machines lost, and that stop returned ones.
- * They have no plan, since on the playbook's hosts they change only the record.
+ * Two stages of `runbook repair`: declaring replaced machines lost, and stopping lost machines that have come back.
+ * Neither stage has a plan, because all they change on the playbook's hosts is the cluster description stored there.
  */
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -34,11 +34,15 @@ interface Cluster {
 
 const STOP_TIMEOUT_MS = 300_000
 
-/** Records the replaced machines as lost. From then on, the baseline has their replacements. */
+/**
+ * Marks the replaced machines as lost in the cluster description that the hosts store.
+ * From then on, repairs treat their replacements as part of the cluster.
+ */
 export function giveUpReplacedMachines(cluster: Cluster, args: RunArgs, io: Io): Promise<number> {
   const { successions = [] } = cluster.diagnosis
   const machines = successions.filter(({ isWorking }) => !isWorking).map(({ machine }) => machine)
-  // This time is later compared with lock times, which come from this machine's real clock even in a simulation.
+  // The timestamp must not be earlier than the real time, even in a simulation.
+  // It is later compared with the timestamps of host locks, which always come from this machine's real clock.
   return changeRecord(cluster, args, io, update =>
     update((record, nowMs) => withMachinesGivenUp(record, machines, Math.max(nowMs, Date.now()))),
   )
@@ -109,8 +113,8 @@ async function stopMachine(
 }
 
 /**
- * Updates the record. Rereads it first, since a prompt may have been open for a long time.
- * Throws if a run or a freeze locks the hosts.
+ * Updates the cluster description that the hosts store. Reads it again first, since a confirmation prompt may have been open for
+ * a long time. Throws if the hosts are locked by a run or a change freeze.
  */
 async function changeRecord(
   { playbook, copies }: Cluster,

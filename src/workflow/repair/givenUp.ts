@@ -1,4 +1,4 @@
-/** The hosts that a repair may give up without asking. */
+/** Works out which hosts `runbook repair` may declare lost without asking the user. */
 import { findAgreedRecord, listUsableCopies } from '../../diagnosis/record.ts'
 import { readAppliedMembers } from '../../diagnosis/replacedMembers.ts'
 import { isIpAddress } from '../../plan/ip.ts'
@@ -22,7 +22,7 @@ export function listHostsGivenUpEarlier({
   ]
 }
 
-/** Lists the machines that a restore has already given up. Replacing them needs no second confirmation. */
+/** Lists the machines that an earlier restore has already declared lost. Replacing them needs no second confirmation. */
 export function listMachinesGivenUpByRestore({
   diagnosis: { successions = [] },
   copies,
@@ -33,7 +33,10 @@ export function listMachinesGivenUpByRestore({
   )
 }
 
-/** Resolves `--give-up`, which also takes a member that has left the playbook, by its former name or its address. */
+/**
+ * Parses `--give-up`, the list of hosts to declare lost. Besides hosts of the playbook, the flag accepts the former name or the
+ * address of a cluster member that was removed from the playbook.
+ */
 export function parseGiveUpFlag(
   text: string | undefined,
   { topology }: ValidPlaybook,

@@ -52,14 +52,14 @@ const SETTLE_MS = 60_000
 const RECOVERABLE_EXITS: readonly number[] = [exits.failed, exits.refused, exits.stale, exits.unreachable]
 
 interface RepairProgress {
-  /** The stages that have begun, each with the state that called for it. */
+  /** One key for each repair stage that was started, combined with the cluster's state at that time. Prevents endless loops. */
   readonly attemptedStages: Set<string>
-  /** Also includes the stages that were refused. */
+  /** The exit code of each repair stage that has failed or was refused. */
   readonly exitCodeByFailedStage: Map<string, number>
   readonly consent: Consent
   readonly closedRuns: StoredRun[]
   declinedLossError?: LossNotAgreed
-  /** The DNS change that a replaced balancer needs. */
+  /** A reminder to print at the end: which DNS entry the user must change after a load balancer was replaced. */
   reminder?: string | undefined
 }
 
@@ -128,14 +128,15 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
     const hasJustClosed = closed !== undefined && stage.repair.verb === 'closeRun'
     if (hasJustClosed) {
       adoptConsentOf(closed, consent)
-      // If the closed run was a restore, finish it from the same backup.
+      // If the interrupted run was a restore, the repair must finish it from the same backup.
       if (consent.backupNames.length === 1) args = { ...args, namedBackup: consent.backupNames[0] }
       written = await loadValidPlaybook(args, io)
     }
-    // A closed `apply` does not count, since its remaining steps are left to the next `apply`.
+    // An interrupted run may have left a healthy member out of service, for example drained, and the repair should fix that.
+    // An interrupted `runbook apply` is an exception, because the next `runbook apply` will do its remaining steps.
     const mayHaveLeftovers = hasJustClosed && closed.origin.by !== undefined
     status = await pollStatusUntil(isSettled, SETTLE_MS, written, { memory, mayHaveLeftovers }, io)
-    // A closed run may have given up hosts already.
+    // The interrupted run may already have removed lost hosts from the cluster. Do not ask the user about those hosts again.
     const dropped = hasJustClosed ? listHostsGivenUpEarlier(status) : []
     consent.givenUp.push(
       ...[...dropped, ...listMachinesGivenUpByRestore(status)].filter(
@@ -146,16 +147,16 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
 }
 
 /**
- * True if the next stage restores a backup, or if data is missing and no stage can restore it,
- * as when `backup.to` is damaged or unreadable.
+ * True if the repair needs a backup. Either the next stage restores a backup, or data is missing and no stage can restore it (for
+ * example because the backup store in `backup.to` is damaged or unreadable).
  */
 function needsBackup(stage: Stage | undefined, { diagnosis: { data } }: RepairSituation): boolean {
   return stage ? 'set' in stage.repair : data.is !== 'intact' && !('mayBeInRepository' in data)
 }
 
 /**
- * Fetches the backups from the restic repository too.
- * `status` does not install restic, so it may have advised a backup without seeing those that other controllers made.
+ * Adds the backups in the restic repository to the known backups. `runbook status` does not install restic, so it may have
+ * recommended a backup without seeing the backups that were made from other machines.
  */
 function listAllStores(
   written: ValidPlaybook,
@@ -173,8 +174,8 @@ function listAllStores(
 }
 
 /**
- * Chooses the most urgent stage that has not failed, and was not already tried in this state.
- * Once the user has declined a loss, stages with other losses are skipped too.
+ * Chooses the most urgent repair stage. Skips stages that have failed, or that were already tried while the cluster was in the
+ * same state. Once the user has refused to lose a host or data, also skips all stages that would ask that again.
  */
 function chooseNextRepairStage(
   assessment: ClusterAssessment,
@@ -204,7 +205,8 @@ function reportOutcome(
   const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listRepairStages(assessment).length > 0
   const isDone = isRepaired(assessment, consent.givenUp) && !hasWorkLeftAfterFailure
   if (args.output === 'json') io.out(renderStatusJson(report))
-  // With `--yes`, throw the error, which names the flags that confirm the loss. A user who declined the prompt gets the verdict.
+  // A loss of hosts or data was not confirmed. With `--yes` nobody was asked, so throw the error, which names the flags that
+  // confirm the loss. A user who answered no at the prompt gets the cluster's status instead.
   if (declinedLossError && !isDone && args.yes) throw declinedLossError
   const commands = {
     status: formatCommand({ verb: 'status', file: args.file }),
@@ -300,8 +302,8 @@ async function pollStatusUntil(
 }
 
 /**
- * A full restore contacts the machines listed in its backup.
- * Doing that now lets the timeouts of dead machines overlap with the planning of the stages.
+ * A full restore tries to contact the machines that are listed in the backup, and has to wait for a timeout if they are dead.
+ * Contacting them now lets that wait run in parallel with planning the repair.
  */
 async function askMachinesOfBackupAhead({ playbook, losses, connection, io }: StatusContext): Promise<void> {
   const { data, source } = findLossToRepairFirst(losses) ?? {}
@@ -311,8 +313,9 @@ async function askMachinesOfBackupAhead({ playbook, losses, connection, io }: St
 }
 
 /**
- * Announces a stage and runs it. Returns its exit code, or undefined if the user did not confirm its loss.
- * @throws CommandError unless another stage may get past the error
+ * Prints the heading of a repair stage and runs the stage.
+ * Returns its exit code, or undefined if the stage was skipped because the user did not agree to losing a host or data.
+ * @throws CommandError if the error ends the whole repair, rather than just this stage
  */
 async function announceAndRunStage(
   stage: Stage,
@@ -338,8 +341,8 @@ async function announceAndRunStage(
   const onPlan = ({ findings }: PlanReport): void => {
     hasShownErrors = findings.some(({ finding }) => finding.severity === 'error')
   }
-  // If a stage stops, advise `repair` instead of `resume`:
-  // only a new diagnosis can tell whether its remaining steps are still right.
+  // If a stage stops, tell the user to run `runbook repair` again instead of `runbook resume`.
+  // Only a new diagnosis can tell whether the stage's remaining steps are still right.
   const nesting = { insteadOfResume: formatSameRepairCommand(typed), isStage: true, isBrief } as const
   const args: RepairArgs = {
     ...(isFirst ? typed : withoutSavedPlan),

@@ -11,7 +11,7 @@ import type { ClusterAssessment } from '../status/assess.ts'
 export interface RepairArgs extends RunArgs {
   readonly file: string
   readonly yes: boolean
-  /** Comma-separated hosts and sites that may be given up. */
+  /** Comma-separated hosts and sites that the repair may declare lost and remove from the cluster. */
   readonly giveUp?: string
   /** Comma-separated backups that may be restored. If only one is given, it is used instead of the best backup. */
   readonly restore?: string
@@ -22,7 +22,7 @@ export interface RepairArgs extends RunArgs {
   readonly onClosed?: (run: StoredRun) => void
 }
 
-/** The cluster as `status` sees it, with the baseline toward which it is repaired. */
+/** The cluster's state as `runbook status` sees it, together with the configuration that the repair should bring back. */
 export interface RepairSituation {
   readonly assessment: ClusterAssessment
   /** The assessment, prepared for display. No decision depends on it. */
@@ -30,7 +30,7 @@ export interface RepairSituation {
   readonly playbook: ValidPlaybook
   readonly diagnosis: Diagnosis
   readonly copies: RecordCopies
-  /** The backup sets from which lost data would come back. */
+  /** The backups from which the lost data would be restored. */
   readonly sources: readonly ListedBackup[]
 }
 

@@ -19,7 +19,7 @@ import { parseWithoutFlag } from '../observe/excludeHosts.ts'
 import { requireNamedSurvivor } from './consent.ts'
 
 export interface RecipeArgs extends RunArgs, ApprovalArgs {
-  /** Comma-separated hosts and sites that are lost. */
+  /** Comma-separated hosts and sites that the recovery must do without. */
   readonly without?: string
   /** The hosts in `without` that were only skipped with `--without`, not declared lost. They must stay members. */
   readonly onlySkips?: string | undefined
@@ -42,7 +42,7 @@ function requireRecipe(name: string): Recipe {
   throw new CommandError('usage', `there is no recipe '${name}'`, help)
 }
 
-/** Plans and runs a recipe that has steps of its own. */
+/** Plans and runs the recovery procedure with this name. Procedures that just restore a backup are handled elsewhere. */
 export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise<number> {
   const [recipe, { file, survivor }] = [requireRecipe(name), args]
   if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
@@ -116,8 +116,8 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
 }
 
 /**
- * If the recipe needs a manager and all the playbook's managers are lost, falls back to the last applied playbook.
- * An unapplied edit may have dropped managers that still work.
+ * Returns the playbook to recover with. Some recoveries need a swarm manager, and all managers in the playbook may be lost.
+ * In that case this falls back to the last applied playbook, which may list working managers that were since edited out.
  */
 async function requirePlaybookWithManager(
   recipe: Recipe,

@@ -1,4 +1,4 @@
-/** Turns the diagnosis's advice into the stages of a repair, and decides which of them is next. */
+/** `runbook repair` works in stages, such as a recovery or a restore. This file derives them from the diagnosed cluster. */
 import { isAutomaticRepair, type Repair } from '../../compile/repair.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Advice } from '../../views/status.ts'
@@ -19,15 +19,15 @@ export function listRepairStages(assessment: ClusterAssessment): readonly Stage[
 }
 
 /**
- * Lists the stages to announce: the first, and the later ones except recipes that give up no host.
- * Those usually have nothing left to do by then.
+ * Lists the stages to show the user before the repair begins. After the first stage, recovery procedures that declare no host
+ * lost are omitted, because they usually have nothing left to do when their turn comes.
  */
 export function listForeseenStages(assessment: ClusterAssessment): readonly Stage[] {
   const isCostly = ({ repair, givesUp }: Stage): boolean => repair.verb !== 'recover' || givesUp !== undefined
   return listRepairStages(assessment).filter((stage, i) => i === 0 || isCostly(stage))
 }
 
-/** Identifies a stage together with the state that called for it. If both come again, the stage has changed nothing. */
+/** Returns a key made of a repair stage and the cluster's state. If the same key comes up twice, the stage had no effect. */
 export function identifyAttempt(
   { repair }: Stage,
   { verdict, health, drift, run }: ClusterAssessment,
@@ -36,12 +36,17 @@ export function identifyAttempt(
   return JSON.stringify([repair, verdict, states, drift.map(({ step }) => step), run?.state])
 }
 
-/** Identifies a stage that has failed. A restore may be tried again once it has brought some data back. */
+/**
+ * Returns the key under which a failed stage is remembered, so that it is not retried.
+ * The key of a restore includes the state of the data, so a restore that has brought back some data can be retried.
+ */
 export function identifyFailedStage({ repair }: Stage, { data }: ClusterAssessment): string {
   return JSON.stringify([repair, repair.verb === 'restore' && data.map(({ state }) => state)])
 }
 
-/** True if all is well, apart from a backup that is due and from hosts that were given up. */
+/**
+ * True if the cluster needs no more repair. An overdue backup is tolerated, and so are unreachable hosts that were declared lost.
+ */
 export function isRepaired(assessment: ClusterAssessment, givenUpHosts: readonly HostName[]): boolean {
   const { verdict, unreachable, advice, run: unfinishedRun } = assessment
   if (unfinishedRun || (verdict !== 'ok' && verdict !== 'at risk')) return false
@@ -52,8 +57,8 @@ export function isRepaired(assessment: ClusterAssessment, givenUpHosts: readonly
 }
 
 /**
- * False if the cluster is unhealthy and no command would help.
- * That may be temporary, while members elect a leader or start their tasks.
+ * Returns false if the cluster is unhealthy but no command would help.
+ * The caller then waits and checks again, because the members may just be electing a leader or starting their tasks.
  */
 export function isSettled(assessment: ClusterAssessment): boolean {
   const { verdict, unreachable, advice, services } = assessment

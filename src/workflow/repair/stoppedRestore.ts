@@ -1,4 +1,5 @@
-// An interrupted restore has not checked its result. The repair that finishes its work runs that check instead.
+// A restore verifies its result at the very end, so an interrupted restore has skipped that check.
+// When `runbook repair` finishes the work of such a restore, it runs the check instead.
 import { resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -12,8 +13,9 @@ interface RunsOfPlaybook {
 }
 
 /**
- * Call this before a repair, and the returned function after it.
- * That function concludes the last run before the repair and those during it, if they stopped.
+ * Call this before a repair, and call the returned function afterwards.
+ * That function looks for an interrupted restore, either just before or during the repair.
+ * It then verifies the restored data, and lifts the protection that kept the backup from being pruned.
  */
 export function watchForStoppedRestore(args: RunsOfPlaybook, io: Io): () => Promise<void> {
   const runsDir = resolve(io.cwd, args.runsDir)
