@@ -68,7 +68,10 @@ export function renderApprovableComment(forge: Forge, saved: SavedPlan, fullComm
   return `${formatHiddenCommentMarker(forge, saved)}\n${adaptMarkdownToForge(forge, `${planMarkdown.trimEnd()}\n\n${approvalLine}`)}`
 }
 
-/** `commit` is undefined for a comment of `ci review`, whose reviews last for as long as the plan stays the same. */
+/**
+ * Parses the "Approving … approves the plan above" line of a pull request comment.
+ * Comments from `runbook ci review` name no commit, because their approvals stay valid for as long as the plan stays the same.
+ */
 export function readApprovalLine(
   body: string,
 ): { readonly commit: string | undefined; readonly digest: string } | undefined {

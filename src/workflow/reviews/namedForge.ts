@@ -16,7 +16,7 @@ export interface ForgeFlags {
 
 interface NamedJob {
   readonly origin: string
-  /** The groups of the forge's `url` pattern. */
+  /** The capture groups from matching the repository's URL against `ForgeDescription.url`. */
   readonly parts: readonly string[]
   readonly pr: string
   readonly commit: string

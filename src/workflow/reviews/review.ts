@@ -74,7 +74,10 @@ const MAX_LISTED_STEPS = 20
 
 const listWork = (saved: SavedPlan): readonly Step[] => listPendingSteps(getPlanReport(saved))
 
-/** Posts the plan of the merge's result, and judges it. It leaves the checkout as it was. */
+/**
+ * Plans the playbook as it will be after the pull request is merged, and posts the plan as a comment.
+ * Returns whether the plan would be applied. Restores the original git checkout afterwards.
+ */
 export function reviewPullRequest(args: PipelineArgs, open: OpenPullRequest, io: Io): Promise<ReviewVerdict> {
   return keepingCheckout(io.cwd, async () => {
     const planned = await planMergeResult(args, open, io).catch(keepCommandError)
@@ -164,7 +167,7 @@ interface ValidPlan {
   readonly mergedRules: ApprovalRules | undefined
 }
 
-/** Makes the checks that `apply` makes between a valid plan and its run. */
+/** Predicts whether `runbook ci apply` would run this valid plan, by checking the approval rules, host locks and approvals. */
 async function judgePlan(
   { file, approvalsFrom: branch, out }: PipelineArgs,
   { pull, target }: OpenPullRequest,

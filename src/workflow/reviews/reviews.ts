@@ -45,11 +45,11 @@ interface ReviewedChange {
   readonly comment: ExistingComment | undefined
   /** The target branch's last commit. Undefined if the checkout lacks it. */
   readonly tip: string | undefined
-  /** Why no review counts: the comment does not show the plan, or the branch has moved on. */
+  /** The reason why all reviews are ignored, if any: the comment shows another plan, or the branch has newer playbook changes. */
   readonly problem: string | undefined
 }
 
-/** A pull request that is judged before its merge, in a checkout of the merge's result. */
+/** A pull request that is not merged yet. It is checked in a git checkout that has the result of merging it. */
 export interface OpenChange {
   readonly pull: PullRequest
   /** The rules that the branch will have after the merge. */
@@ -122,8 +122,8 @@ export async function requireReviewsOrSignatures(
 }
 
 /**
- * Warns if the branch has changed the playbook since this checkout.
- * Signatures and an open pull request's reviews approve it anyway.
+ * Warns if the target branch has newer commits that change the playbook, since this plan might undo them.
+ * This is not an error, because signatures and the reviews of an open pull request remain valid in that case.
  */
 async function warnIfBranchHasMovedOn(
   branch: string,
@@ -211,7 +211,8 @@ async function askBranchTip(forge: Forge, branch: string, io: Io): Promise<strin
 }
 
 /**
- * Reviews expire if the branch changes the playbook's files after the merge. Otherwise, rerunning an old job could undo a revert.
+ * Returns a reason to ignore the reviews if later commits on the branch have changed the playbook's files.
+ * Without this check, rerunning an old CI job could reapply a change that has since been reverted.
  */
 async function explainWhyJobIsOutdated(
   branch: string,
@@ -252,7 +253,7 @@ function readEarlierRules(
   const listRuleChanges = ['rev-list', '--first-parent', '--reverse', `${base}..${tip}`, '--', RULES_FILE]
   const laterCommits = requireGitOutput(folder, listRuleChanges)
   const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])]
-  // The last commit holds the rules that the caller has read, unless the checkout's branch is behind.
+  // If the local branch is up to date, the last of these commits has the current rules, which the caller has already read.
   if (resolveCommit(folder, branch) === resolveCommit(folder, tip)) commits.pop()
   return new Map(
     commits.map(version => {
@@ -323,7 +324,8 @@ function findReasonToIgnoreReview(
   const planCommentEditedMs = comment?.editedMs ?? NaN
   if (Number.isNaN(reviewedMs) || Number.isNaN(planCommentEditedMs))
     return 'the hosting service does not report the time of the review or of the comment'
-  // A comment that names no commit is edited only when the plan changes, so its time alone decides.
+  // A plan comment that names no commit is edited only when the plan changes.
+  // For such a comment it is enough that the review is newer than the last edit, whichever commit the review was given for.
   const isBoundToCommit = readApprovalLine(comment?.body ?? '')?.commit !== undefined
   if (isBoundToCommit && !isSameCommit(commit, pull.head))
     return `it was given for commit ${commit.slice(0, 12) || 'unknown'}, but the last push was ${pull.head.slice(0, 12)}`

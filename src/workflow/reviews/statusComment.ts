@@ -58,7 +58,9 @@ export function renderReason(error: CommandError): string {
 
 export const renderCommit = (commit: string): string => renderInlineCode(commit.slice(0, 12))
 
-/** Returns an expected error, so that it can be posted. Throws any other again. */
+/**
+ * A `catch` handler that returns expected errors as values, so that they can be posted in a comment. Rethrows all other errors.
+ */
 export function keepCommandError(error: unknown): CommandError {
   if (error instanceof CommandError) return error
   if (error instanceof Unreachable) return new CommandError('unreachable', error.message, error.help)

@@ -85,8 +85,9 @@ async function fetchUnfinishedApply(
 }
 
 /**
- * Recompiles a run's plan from the checked-out playbook and the facts that the run began with.
- * @throws CommandError unless the result equals the plan in the host's copy, so that no command can come from a host
+ * Compiles an unfinished run's plan again, from the checked-out playbook and the host state that the run began with.
+ * The plan stored on a host is never executed, because that host could have inserted commands into it.
+ * @throws CommandError if the compiled plan differs from the plan stored on the host
  */
 export function derivePlanOfRun(playbook: ValidPlaybook, { id, plan: copied, origin }: RunCopy): SavedPlan {
   const { facts: entries = [], present = {} } = origin.reviewed ?? {}
@@ -102,7 +103,10 @@ export function derivePlanOfRun(playbook: ValidPlaybook, { id, plan: copied, ori
   return buildSavedPlan(playbook, observation, 'live', { present })
 }
 
-/** Stores the run for `resume`. From the host's copy it takes the journal, which says which steps have finished. */
+/**
+ * Saves the run locally, so that it can be resumed.
+ * Uses the recompiled plan together with the journal from the host, which says which steps have finished.
+ */
 export function storeDerivedRun(
   runsDir: string,
   playbook: ValidPlaybook,
