@@ -25,16 +25,16 @@ function readOpenQuestions(run: StoredRun): Map<string, string> {
 }
 
 /**
- * Returns the id of the newest run.
- * Other playbooks' unfinished runs make that choice ambiguous only if they have an open question.
+ * Returns the id of the run that `runbook resume --answer` applies to by default: the newest run.
+ * Throws if a run of another playbook is also waiting for an answer, since the user may mean that run.
  */
 export function findRunToAnswer(runsDir: string): string | undefined {
   return findDefaultRunId(runsDir, id => readOpenQuestions(loadRun(runsDir, id)).size > 0)
 }
 
 /**
- * Gives the answer of `resume --answer` to the questions at which the run stopped, once each. The operator has seen no other
- * question, so a later pause is asked as usual.
+ * Wraps the runtime so that the value of `runbook resume --answer` answers each prompt at which the run stopped, once.
+ * Later prompts are shown as usual, because the user had not seen them when giving the answer.
  */
 export function answerOpenQuestions(runtime: Runtime, run: StoredRun, flags: AnswerFlags, io: Io): Runtime {
   const open = readOpenQuestions(run)

@@ -3,8 +3,8 @@ import { diffFacts, type FactChange, formatFactChange } from '../../plan/factCha
 import { limitLines } from '../../views/lists.ts'
 
 /**
- * Lists changed facts by host.
- * If the list is truncated, it alternates between fact names, so that many effects do not hide their cause.
+ * Formats the differences between two readings of the hosts, one line each. If the list has to be truncated, it takes turns
+ * between the kinds of facts, so that many changes of one kind cannot hide the single change that caused them.
  */
 export function formatChangedFacts(before: Facts, after: Facts): readonly string[] {
   const changes = diffFacts(before, after)

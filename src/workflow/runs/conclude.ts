@@ -27,7 +27,7 @@ import {
 } from './runFolder.ts'
 
 export interface ConclusionArgs extends Pick<DisplayFlags, 'nesting'>, Pick<BackupChoice, 'backupFolder'> {
-  /** Called with the risks that show only after the run. */
+  /** Called with the risks that are discovered only after the run, when a new backup is verified. */
   readonly onRisks?: (risks: readonly StoredFinding[]) => void
   /** The answers that a repair has just read from the hosts, so that the plan need not query them again. */
   readonly memory?: AnswerMemory
@@ -50,7 +50,10 @@ const REMINDERS = new Map([
   ['restore.dtr', 'DTR was restored: download its vulnerability database again.'],
 ])
 
-/** Lists the kinds of the steps that have acted. Reads the journal, as an earlier attempt of a resumed run may have done a step. */
+/**
+ * Lists the kinds of all steps that have started to do something.
+ * This reads the journal, so that it includes steps that ran before the run was interrupted and resumed.
+ */
 function listKindsThatRan({ at, plan }: Pick<StartedRun, 'at' | 'plan'>): readonly Step['kind'][] {
   const started = new Set(
     readRunJournal(at).events.flatMap(event => (event.kind === 'op-started' ? event.step : [])),
@@ -67,10 +70,13 @@ function mayLoseImages({ by: command }: RunOrigin): boolean {
   return isFullRestore || isRiskyRecovery
 }
 
-/** Returns the command that a run's summary suggests on success; '' if `concludeRun` prints the suggestion instead. */
+/**
+ * Returns the next command to suggest in the summary of a successful run.
+ * Returns '' if the result still has to be verified, because `concludeRun` then prints the suggestion afterwards.
+ */
 export function suggestCommandInSummary({ at, origin, plan }: StartedRun, cwd: string): string {
   if (origin.by === undefined && plan.steps.some(isUndo)) return suggestCommandAfterRollback(origin)
-  // A procedure leaves no state that `status` could judge.
+  // A playbook that is marked as a one-off procedure leaves no state for `runbook status` to check, so suggest the report.
   if (origin.by === undefined && plan.procedure) return `runbook report ${formatRunArgument(at, cwd)}`
   return origin.by?.verb === 'backup' || origin.by?.verb === 'fetch' || mayLoseImages(origin)
     ? ''
@@ -78,9 +84,9 @@ export function suggestCommandInSummary({ at, origin, plan }: StartedRun, cwd: s
 }
 
 /**
- * Verifies the result of a run whose steps have all succeeded: the images after a restore or recovery, a new backup, or a test
- * restore.
- * @param planned the playbook as the plan used it, without a registry that only an unapplied edit adds
+ * Verifies the outcome of a run whose steps have all succeeded. Depending on the command, this checks the registry's images
+ * (after a restore or recovery), the new backup, or the result of a test restore.
+ * @param planned the playbook that the plan was made from. It lacks a registry that was added to the file but never applied.
  * @throws CommandError 'failed' if images or restored data are missing, or a test restore has failed
  */
 export async function concludeRun(
@@ -104,7 +110,8 @@ export async function concludeRun(
     onRisks?.(risks)
   }
   const kindsOfRestore = by?.verb === 'restore' ? listKindsThatRan({ at, plan }) : []
-  // A copy does not replace the original cluster, so most reminders do not apply to it.
+  // Restoring another environment's backup creates a copy of that cluster.
+  // The copy does not replace the original, so most reminders (such as updating DNS) do not apply.
   const isCopy = by?.verb === 'restore' && by.from !== undefined
   const remindedKinds = kindsOfRestore.filter(kind => !isCopy || kind === 'swarm.autolock')
   for (const reminder of remindedKinds.flatMap(kind => REMINDERS.get(kind) ?? [])) io.err(`${reminder}\n`)
@@ -118,7 +125,7 @@ export async function concludeRun(
   if (!mayLoseImages(origin) && restoredFiles.length === 0) return
   const playbook = await loadValidPlaybook(source, { ...io, err: () => undefined }, false, without).catch(
     (error: unknown) => {
-      // A resumed run needs no playbook, so it has not failed if that is gone.
+      // A run can be resumed without its playbook, so a missing or invalid playbook must not make the run count as failed.
       if (!(error instanceof CommandError) || error.exit !== 'invalid') throw error
       io.err(`the result was not checked, because the playbook ${file} is now missing or invalid\n`)
       return undefined
@@ -130,9 +137,9 @@ export async function concludeRun(
   }
   const { noteIncompleteVolumes } = await import('../backups/incompleteRestore.ts')
   const run = { plan, events: readRunJournal(at).events }
-  // For a copy, `concludeCopy` judges whether the data is complete.
+  // Skip this check when restoring a copy of another cluster, because `concludeCopy` checks that case below.
   const noted = playbook && !isCopy ? await noteIncompleteVolumes(playbook, run, io) : undefined
-  // A repair continues, and reports this risk at its end.
+  // Within `runbook repair`, incomplete volumes are not an error. The repair continues, and reports them when it ends.
   const incompleteness = nesting.isStage ? undefined : noted
   if (!mayLoseImages(origin)) {
     if (incompleteness) throw incompleteness
@@ -152,7 +159,8 @@ export async function concludeRun(
   const hasRestoredData = kindsOfRestore.some(
     kind => getEffects({ kind }).restores ?? kind === 'restore.images',
   )
-  // Recording the takeover waits to confirm that the old machines stay silent. Pull the tags in the meantime.
+  // Recording that the old cluster was replaced is slow, because it waits to confirm that the old machines are unreachable.
+  // Start it without awaiting it, and test-pull the image tags in the meantime.
   const takeover =
     playbook && start && by?.verb === 'restore' && hasRestoredData
       ? rememberTakeover(playbook, by.set, start.at, io, memory)
@@ -208,8 +216,8 @@ const namePlaybook = ({ named, playbook }: RunOrigin, { cwd }: Io): string =>
   resolve(cwd, named) === playbook ? named : playbook
 
 /**
- * Removes the mark with which an interrupted restore has protected its backup from pruning.
- * If that fails, the mark expires by itself.
+ * A restore marks its backup as in use, so that the backup is not pruned.
+ * This removes the mark that an interrupted restore left behind. Errors are ignored, because the mark also expires by itself.
  */
 export async function releaseRestoredSet(run: StartedRun, io: Io): Promise<void> {
   const { by } = run.origin

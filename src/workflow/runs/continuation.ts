@@ -1,4 +1,4 @@
-/** Decides what `resume --edited` takes over from a failed run. */
+/** `runbook resume --edited` continues a failed run with an edited playbook. This file decides which steps count as done. */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { joinFirstNames } from '../../plan/collections.ts'
@@ -29,8 +29,8 @@ const nameSteps = (steps: readonly Step[]): string =>
   )
 
 /**
- * Returns what the new plan takes over, and the lines that describe the edit.
- * @param journal the run's state once its open steps are settled
+ * Returns what the new plan inherits from the failed run (finished steps and query results), and lines that describe the edit.
+ * @param journal the failed run's state, after finding out how its interrupted steps ended
  */
 export async function prepareContinuation(
   run: StoredRun,
@@ -69,7 +69,10 @@ export async function prepareContinuation(
   return { continuation, lines }
 }
 
-/** @throws CommandError unless `--start-at` names a finished step or group, which the plan then repeats */
+/**
+ * Validates `--start-at`, which repeats a failed run from an earlier point.
+ * @throws CommandError if the flag does not name a step or group that the run has finished
+ */
 async function requireFinishedStep(run: StoredRun, continuation: Continuation, io: Io): Promise<void> {
   const plan = await compileEditedPlaybook({ ...run, plan: { ...run.plan, continues: continuation } }, io)
   if (plan === undefined || plan.steps.some(({ id }) => continuation.finished.includes(id))) return
@@ -80,7 +83,11 @@ async function requireFinishedStep(run: StoredRun, continuation: Continuation, i
   )
 }
 
-/** A loop keeps its list, unless a cleanup has reopened its group. One that this run has not reached keeps that of an earlier run. */
+/**
+ * Some loops read their list of items during the run. Returns those lists, so that the new plan loops over the same items.
+ * A list is dropped if the loop's group of steps failed and was cleaned up.
+ * For a loop that this run has not reached, the list from an earlier run is used.
+ */
 function listKeptLists(plan: Plan, { lists, cleanup }: Run): readonly (readonly [string, string])[] {
   const reopened = new Set(cleanup?.repeat)
   const templates = withoutListedItems(plan).steps.filter(({ id, loop }) => loop && !reopened.has(id))
@@ -92,7 +99,10 @@ function listKeptLists(plan: Plan, { lists, cleanup }: Run): readonly (readonly 
   })
 }
 
-/** A drain has finished once its host is back in the load balancer, unless a cleanup has reopened its group. */
+/**
+ * Lists the steps that drained a host from the load balancer, if the host has been put back since.
+ * A drain is left out if it must be repeated because its group of steps failed and was cleaned up.
+ */
 function listFinishedDrains({ steps }: Plan, journal: Run): readonly Step[] {
   const isDone = (id: string): boolean =>
     journal.steps.get(id)?.state === 'done' && !journal.cleanup?.repeat.includes(id)
@@ -102,7 +112,7 @@ function listFinishedDrains({ steps }: Plan, journal: Run): readonly Step[] {
 export function requireEditableRun(run: StoredRun, io: Io): void {
   const { at, plan, origin } = run
   const resume = `runbook resume ${formatRunArgument(at, io.cwd)}`
-  // A rollback's run has no `inputs`.
+  // The rollback of an apply also has the verb 'apply', but can be recognized by its missing `inputs`.
   if (getVerb(origin) !== 'apply' || origin.inputs === undefined)
     throw new CommandError('usage', `--edited continues an \`apply\`, and run ${at.id} is none`, resume)
   const journal = replayJournal(run)
@@ -120,7 +130,10 @@ export function requireEditableRun(run: StoredRun, io: Io): void {
     )
 }
 
-/** @throws CommandError if a finished step may have been renamed, since it would then run again */
+/**
+ * Returns lines that list which of the user's steps were edited, added or removed.
+ * @throws CommandError if a finished step may have been renamed, since it would run a second time under its new name
+ */
 function describeEditedSteps(before: Plan, after: Plan, finished: ReadonlySet<Step>): readonly string[] {
   const [oldSteps, newSteps] = [before, after].map(({ steps }) =>
     steps.filter(step => isPlaybookAction(step) && !step.template),

@@ -9,13 +9,16 @@ import { hasHolderExited, HostLocked } from './lock.ts'
 import { replayJournal } from './openCommands.ts'
 import { listRunIds, loadRun, type StoredRun } from './runFolder.ts'
 
-/** Returns the dead backup that holds the lock, if its local journal shows that it has left no service stopped. */
+/**
+ * If locking failed because a killed backup run still holds the lock, returns that run so that its lock can be taken over.
+ * Returns undefined unless the run's local journal shows that it has left no service stopped.
+ */
 export function findDeadBackupSafeToTakeOver(lockError: unknown, topology: Topology, runsDir: string) {
   if (!(lockError instanceof HostLocked)) return undefined
   const deadRun = findDeadLockHolder(lockError.lease, topology.name, runsDir)
   const command = deadRun?.origin.by
   if (!deadRun || command?.verb !== 'backup') return undefined
-  // A test restore stops nothing, and the next test restore removes its copy of the data.
+  // A test restore never stops a service. It just leaves a copy of the data behind, which the next test restore removes.
   const willNextTrialCleanUp = topology.backup?.isTried
   const isSafe = command.trial ? willNextTrialCleanUp : !mayHaveLeftServiceStopped(deadRun)
   return isSafe ? { run: deadRun.at.id, set: command.set } : undefined
@@ -39,13 +42,16 @@ function mayHaveLeftServiceStopped(run: StoredRun): boolean {
   return findDueCleanup(run.plan, journal).steps.length > 0
 }
 
-/** True also for the user's snapshot command, whose effects are unknown. */
+/** True if the step may stop a service. This includes a snapshot command written by the user, whose effects are unknown. */
 function mayStopService({ risk, inDoubt: policyIfCutOff }: Step): boolean {
   const hasUnknownEffects = policyIfCutOff === 'ask'
   return risk === 'interrupts' || hasUnknownEffects
 }
 
-/** A step that stops something starts it again before it uploads its archive. */
+/**
+ * A backup step stops a service, starts it again, and then uploads the archive.
+ * So once the upload has begun, the service is known to have been restarted.
+ */
 function mayHaveDiedBeforeRestartingService({ id, run: ops }: Step, journal: Run): boolean {
   const progress = journal.steps.get(id)
   if (!progress || progress.state === 'done') return false

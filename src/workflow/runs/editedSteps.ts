@@ -15,7 +15,7 @@ import { readPlanningFacts, type StoredRun } from './runFolder.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { withListedItems } from '../../plan/listedItems.ts'
 
-/** Lists the unfinished steps of an `apply` that the playbook no longer has, or that it would now do differently. */
+/** Lists the unfinished steps of a `runbook apply` run that have since been changed in the playbook, or removed from it. */
 export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise<readonly Step[]> {
   const journal = replayJournal(run)
   const onlySteps = isCleanupCutOff(run.plan, journal) ? journal.cleanup?.steps : undefined
@@ -32,8 +32,9 @@ export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise
 }
 
 /**
- * Compiles the playbook with the flags and facts of the run's own plan, so that only the edit makes a difference.
- * A run that was fetched from a host has no facts, so empty hosts are assumed. Returns undefined if the flags no longer fit.
+ * Compiles the edited playbook with the same flags and host state as the run's original plan, so that any difference between the
+ * plans comes from the edit. A run downloaded from a host has no saved host state, so empty hosts are assumed for it.
+ * Returns undefined if the playbook no longer works with those flags.
  */
 export async function compileEditedPlaybook(run: StoredRun, io: Io): Promise<Plan | undefined> {
   const { at, plan, origin } = run
@@ -51,7 +52,10 @@ export async function compileEditedPlaybook(run: StoredRun, io: Io): Promise<Pla
   }
 }
 
-/** Compiles a playbook as `apply` does, from these facts, and with the manager that an earlier plan has used. */
+/**
+ * Compiles a playbook as `runbook apply` does, but from the given host state instead of querying the hosts.
+ * Where any swarm manager would do, it picks the same manager as the `earlier` plan.
+ */
 export function compileWithFacts(playbook: ValidPlaybook, earlier: Plan, facts: Facts): Plan {
   const { digest, without, spareManagers = [] } = playbook
   const topology = withLeavingMachines(

@@ -12,7 +12,10 @@ function listScriptArgs({ run }: Step, name: string): readonly Value[] {
 const listServices = (step: Step) => listScriptArgs(step, 'runbook-volume-hold')
 const fillsVolume = (step: Step): boolean => listScriptArgs(step, 'runbook-volume-swap').length > 0
 
-/** Returns the lines that replace the advice to resume such a run, or undefined for any other run. */
+/**
+ * If restoring a volume has failed, returns advice on trying another backup, which is printed instead of "resume the run".
+ * Returns undefined for any other failure.
+ */
 export function adviseIfVolumeRestoreFailed(
   { plan, origin: { by, named: file } }: PlanWithOrigin,
   { run, next }: RunReport,
@@ -25,10 +28,11 @@ export function adviseIfVolumeRestoreFailed(
     return formatCommand({ verb: 'restore', file, flags: { backup, volume, to: by.only?.to } })
   }
   const later = unrestored.filter(step => step !== failed)
-  // A restore starts a volume's services, which must have all their data by then.
+  // Restoring a volume ends with starting the services that use it. If such a service also uses a volume that is not restored
+  // yet, the volumes must be restored together, or the service would start with data missing.
   const sharesService = later.flatMap(listServices).some(service => listServices(failed).includes(service))
   const olderRestore = formatRestore(sharesService ? unrestored : [failed], 'NAME')
-  // A full restore needs no `--backup`: it takes each volume from its newest intact backup.
+  // If the failed command was a full restore, omit `--backup`, so that each volume comes from its newest intact backup.
   const restOfRestore = sharesService || later.length === 0 ? '' : formatRestore(later, by.only && by.set)
   const listing = formatCommand({ verb: 'backup list', file })
   const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1

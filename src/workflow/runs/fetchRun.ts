@@ -63,7 +63,10 @@ export async function loadOrFetchRun(
   return loadRun(runsDir, id)
 }
 
-/** Fetches the newest run. If the command has nothing to do for that run, fetches an earlier, unfinished `apply` instead. */
+/**
+ * Downloads the newest run from a host.
+ * If there is nothing to resume or abandon in that run, downloads an earlier, unfinished `runbook apply` instead.
+ */
 async function fetchRunToEnd(
   command: string,
   fromHost: string,
@@ -112,7 +115,7 @@ export async function fetchRun(
         damaged ??= { id, exit, message }
         return undefined
       }
-      // A copy that was changed is refused, like a changed run on this machine.
+      // If the downloaded run fails validation, exit with 'refused', just as for a local run whose files were modified.
       const copy = await downloadRun(host, id, sessions)
         .catch(rememberDamage('invalid'))
         .then(files => files && parseAndValidateRun(id, files))

@@ -1,4 +1,5 @@
-// A run that was fetched from a host is the only case in which commands come from a host, so they are shown before they run.
+// Commands normally come from the playbook. The only exception is a run that was downloaded from a host, which could have been
+// tampered with, so the user is shown its commands before they run.
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -16,7 +17,10 @@ function listFactRefs(value: unknown): readonly FactRef[] {
   return 'fact' in value && typeof value.fact === 'string' ? [value as FactRef, ...inner] : inner
 }
 
-/** Lists the flags of a run, the queries of its plan that have arguments, and the ops of these steps. Each names its hosts. */
+/**
+ * Lists what a downloaded run would do, for the user to review: its flags, its queries that take arguments, and the operations of
+ * `stepsToRun`. Each query and operation is prefixed with the hosts that it runs on.
+ */
 export function describeCommandsForReview({ plan, origin }: PlanWithOrigin, stepsToRun: Work) {
   const queries = listFactRefs([plan.steps, plan.quorums, origin.inputs]).flatMap(({ fact, host, args }) =>
     args === undefined ? [] : { host, text: `query ${fact} ${canonicalJson(args)}` },

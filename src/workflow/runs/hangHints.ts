@@ -17,7 +17,7 @@ interface WatchedStep {
   isInCommand: boolean
 }
 
-/** Wraps a view so that it suggests `runbook abort` for a command that seems to hang. */
+/** Wraps a progress view so that it suggests `runbook abort` when a command seems to hang. */
 export function withHangHints(view: View, plan: Plan, run: string, reattached: readonly StepId[]): View {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   const watched = new Map<StepId, WatchedStep>()

@@ -1,10 +1,10 @@
 import type { Step, StepId } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
 
-/** The operator's word on whether steps are done. */
+/** The parsed `--assume` flag: for each step id, whether the user says that the step is done. */
 export type Assumptions = ReadonlyMap<StepId, boolean>
 
-/** Returns the value of `--assume` that adds the same word on further steps to those that were given. */
+/** Formats a value for `--assume`, such as `a=done,b=not-done`. It keeps the `given` entries and adds an entry for each step. */
 export function formatAssumptions(
   given: Assumptions,
   steps: readonly Pick<Step, 'id'>[],

@@ -1,4 +1,5 @@
-// Environments share a playbook and a runs folder, so only the inventory tells their runs apart.
+// Several environments, such as staging and production, can share a playbook and a runs folder.
+// Their runs can then be told apart only by the inventory file (`-i`).
 import { dirname, resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { getInventory, rememberInventory } from '../../adapters/terminal/inventoryFlag.ts'
@@ -6,7 +7,10 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { allowInventoryAsPlaybook } from '../observe/inventories.ts'
 import { listRunIds, loadRun, readOriginIfIntact, type RunOrigin } from './runFolder.ts'
 
-/** Lets later loads and advice use the inventory of a run. A command that already has one for that playbook keeps it. */
+/**
+ * Remembers the inventory file (`-i`) that a run was started with, so that it is used whenever this process loads the playbook or
+ * suggests a command. Does not override an inventory that is already set for the playbook.
+ */
 export function rememberInventoryOfRun({ playbook, named, inventory, by }: RunOrigin): void {
   if (by?.verb === 'restore' && by.from !== undefined)
     allowInventoryAsPlaybook(by.from, playbook, dirname(playbook))
@@ -24,7 +28,10 @@ interface RunChoice {
   readonly runsDir: string
 }
 
-/** Applies `-i` to a command that takes a run: it chooses that inventory's latest run, and refuses the run of another. */
+/**
+ * Handles `-i INVENTORY` for a command that takes a run id, such as `runbook resume`.
+ * Without an id, selects the latest run of that inventory. Throws if the given run belongs to another inventory.
+ */
 export function withRunOfInventory<Args extends RunChoice>(args: Args, cwd: string): Args {
   const { run, inventory: flag } = args
   if (flag === undefined) return args

@@ -12,11 +12,13 @@ import type { RunReport } from '../../views/summary.ts'
 import type { RunFolder } from './runFolder.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 
-/** Describes the command of which a run is only a part. */
+/** Options for a run that is just one part of a larger command, such as `runbook repair` or `runbook ci apply`. */
 export interface Nesting {
-  /** True if more follows the run, as in a repair. It then prints a short summary, and suggests no next command. */
+  /**
+   * True if the run is one of several stages, as in a repair. The run then prints a short summary and suggests no next command.
+   */
   readonly isStage?: true | undefined
-  /** True if a stage prints only its costs and its result. */
+  /** True to shorten the output of a repair stage to its impact and its result, without the progress of each step. */
   readonly isBrief?: boolean | undefined
   /** True within `ci apply`, whose run folder is deleted with the job. That command prints its own advice on how to continue. */
   readonly isPipeline?: true | undefined
@@ -50,26 +52,29 @@ export interface JournaledRun {
   readonly next: {
     readonly done: string | (() => Promise<string>)
     readonly resume: string
-    /** Returns a command to suggest instead of `resume`, for a failure that a resume would only repeat. */
+    /** Returns a command to suggest instead of `runbook resume`, if resuming would just fail in the same way. */
     readonly failed?: (run: Run) => Promise<AdvisedCommand | undefined>
-    /** Returns lines to print instead of a command, for a failure that is the cluster's and not the run's. */
+    /** If the run failed because the cluster itself is broken, returns advice to print instead of the suggested command. */
     readonly remedy?: (
       report: RunReport,
       suggestedVerb: string | undefined,
     ) => Promise<readonly string[] | undefined>
   }
-  /** Asks what `status` says, for the summary of a run that has ended early. */
+  /** Runs the checks of `runbook status`, so that the summary of a failed run can say whether the cluster is still healthy. */
   readonly readVerdict?: () => Promise<string | undefined>
   readonly io: Io
-  /** The answer to a failed step. With 'rollback', the hosts stay locked until the rollback has run. */
+  /** What to do if a step fails (`--on-failure`). With 'rollback', the hosts stay locked until the rollback has run. */
   readonly onFailure?: OnFailure
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: string; readonly done: boolean }
-  /** The same for each sent request or finished irreversible step that a resume would otherwise not repeat. */
+  /**
+   * The user's decisions (`--assume`) on steps that are unsafe to repeat: HTTP requests that were already sent, and finished
+   * irreversible steps. Maps the step's id to true to skip it, or to false to run it again.
+   */
   readonly requests?: ReadonlyMap<string, boolean>
   /** The check that the operator waives with this resume. The journal has the earlier ones. */
   readonly waiver?: Waiver | undefined
-  /** For a resumed run: the hosts that have neither rebooted nor been locked by another run since the interruption. */
+  /** For a resumed run: the hosts that have not been rebooted, or locked by another run, since this run was interrupted. */
   readonly continued?: ReadonlySet<string>
   /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
   readonly guard?: LeaseHooks

@@ -142,8 +142,9 @@ export const listLocksInSnapshot = (snapshot: LeaseSnapshot | undefined): readon
   listLeasesInSnapshot(snapshot).filter(({ state }) => state !== 'free')
 
 /**
- * Lists the playbook's runs that still hold a lock only on hosts that no longer have a role. Such a host was unreachable when its
- * run released the other hosts. `status` does not query it, so nothing else would ever release that lock.
+ * Lists the runs whose only remaining locks are on hosts that the playbook no longer uses.
+ * This happens when a host is unreachable while a run releases its locks.
+ * `runbook status` does not query unused hosts, so nothing else would ever release such a lock.
  */
 export function listRunsLeftOnFormerHosts(
   topology: Topology,
@@ -213,7 +214,7 @@ export async function unlockHosts(
   return ended
 }
 
-/** Lets `await using` release the hosts. Their audit logs get the `result` that is set by then. */
+/** Wraps a lock so that `await using` releases it. The caller can update `result`, which is written to the hosts' audit logs. */
 export function releasedOnDispose(lock: LockedHosts, result: string, io: Pick<Io, 'err'>) {
   const held = {
     lease: lock.lease,

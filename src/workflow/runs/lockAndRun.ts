@@ -38,10 +38,10 @@ interface LockAndRunOptions extends Partial<
   readonly products: readonly Product[]
 }
 
-/** A run that has not begun before. */
+/** The options for starting a new run, as opposed to resuming a run. */
 export type NewJob = JournaledRun &
   Pick<LockedRun, 'beforeSteps' | 'recording' | 'hasUnansweredQueries'> & {
-    /** Runs the plan's guards on what was read under the lock, and throws if one refuses. */
+    /** Repeats the plan's safety checks on the host state that was read after locking. Throws if a check fails. */
     readonly guardAgain?: (read: Pick<Observation, 'plan' | 'facts' | 'unanswered'>) => Promise<void>
   }
 
@@ -53,7 +53,8 @@ export async function lockAndRun(
   job: NewJob,
 ): Promise<number> {
   job.runtime.memory?.endLook()
-  // A plan that replaces an interrupted run must take over that run's locks in order to release them.
+  // A plan with nothing to do normally needs no locks. But if it replaces an interrupted run, it must take over the locks that
+  // the interrupted run left behind, in order to release them.
   const needsLocks = countPendingSteps({ forecasts }) > 0 || continues !== undefined
   if (!needsLocks) return runWithoutChanges(job)
   return runLocked({
@@ -88,7 +89,7 @@ async function listStepsChangedSinceApproval(
   { observed, runtime, sessions }: NewJob,
 ): Promise<readonly WorkChange[]> {
   const newPlan = planWithoutHosts(compiledUnderLock, approved.plan.without?.hosts ?? [], facts).plan
-  // Run the new plan's additional queries, since only their answers show which of its steps have nothing to do.
+  // The recompiled plan may have queries that were not sent yet. Send them, to learn which of its steps have nothing to do.
   const sentKeys = new Set([...observed.refs, ...listPlanQueries(approved.plan)].map(factKey))
   const newQueries = listPlanQueries(newPlan).filter(query => !sentKeys.has(factKey(query)))
   const { facts: newFacts } = await readFactsFromHosts(newQueries, runtime, sessions)
@@ -120,7 +121,10 @@ function describeChangedOutput({ host, question, was, is }: FactChange): string 
   return sanitizeOutput(`  the fact '${showCommand({ argv })}' on ${host} was ${was}, and is ${is}`)
 }
 
-/** Records an `apply` that had nothing to do, and so took no lock. If another run holds a lock, leaves the record to that run. */
+/**
+ * Updates the last applied configuration that the hosts store, after a `runbook apply` that had nothing to do.
+ * Such a run takes no locks, so the update is skipped if another run has locked the hosts.
+ */
 async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   const { plan, at, observed, recording, sessions, io } = job
   const playbookVersion = recording?.playbookVersion
@@ -131,11 +135,14 @@ async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   await updateRecord((old, nowMs) => withRunDone(withRunBegun(old, playbookVersion, nowMs), at.id, nowMs))
 }
 
-/** Maximum age of a plan whose answers for flapping facts are reused instead of the new ones. */
+/**
+ * Maximum age of a plan for which rapidly changing host facts keep their values from planning time, instead of the new values.
+ */
 const FRESH_PLAN_MS = 60_000
 
 /**
- * Keeps a recent plan's answers for facts that flap. New answers would refuse the plan at random for as long as the hosts retry.
+ * Some facts flip back and forth within seconds while the hosts retry something. Reading them again after locking would reject
+ * the plan as stale at random, so for a recent plan this keeps the values seen at planning time.
  */
 function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, runtime }: JournaledRun): Facts {
   const plannedAtMs = atPlanning.before?.atMs ?? 0

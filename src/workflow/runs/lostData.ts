@@ -18,7 +18,10 @@ export interface ObservedPlaybook {
   readonly observation: Observation
 }
 
-/** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
+/**
+ * True if the run's remaining steps touch the hosts of the open-source registry, and so might write to its image storage.
+ * False if the run is about to restore or delete the images anyway.
+ */
 function mayResumeWriteToWipedStorage(run: StoredRun, { topology }: ValidPlaybook): boolean {
   const { registry, backup } = topology
   const stepsLeft = listUnfinishedSteps(run).filter(mayWriteToImageStorage)
@@ -28,7 +31,7 @@ function mayResumeWriteToWipedStorage(run: StoredRun, { topology }: ValidPlayboo
   return registry.hosts.some(host => hostsWithWorkLeft.includes(host))
 }
 
-/** The storage's client is installed before a loss can be seen, and writes nothing to the storage. */
+/** Installing the storage client writes nothing to the storage, and lost images cannot be detected until it is installed. */
 function mayWriteToImageStorage({ kind }: Step): boolean {
   const onlyInstallsStorageClient = kind === 'storage.client'
   return !onlyInstallsStorageClient
@@ -43,9 +46,9 @@ function willReplaceOrRemoveImages({ origin }: StoredRun, stepsLeft: readonly St
 }
 
 /**
- * Describes a loss of the open-source registry's images that a backup can restore.
+ * Returns a reason not to resume the run if the open-source registry has lost its images and a backup can restore them.
  * A resumed run could push test images or back up the empty storage, and the loss would go unnoticed.
- * @param observed the caller's observation; without it, the hosts are read if the run relies on the images
+ * @param observed the hosts' state, if the caller has it. Otherwise the hosts are queried when necessary.
  */
 export async function explainLostData(
   run: StoredRun,
@@ -65,7 +68,10 @@ export async function explainLostData(
   return `${finding.code}: ${finding.message}`
 }
 
-/** Records that the open-source registry's storage was wiped, before the rest of the run hides that by pushing test images. */
+/**
+ * If the open-source registry's storage has been wiped, saves a note of that on the hosts before the run resumes.
+ * The remaining steps may push test images, after which the storage would no longer look empty.
+ */
 export async function recordRegistryWipeBeforeResume(
   run: StoredRun,
   connection: Connection,

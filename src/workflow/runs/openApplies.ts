@@ -1,6 +1,6 @@
 /**
- * Finds the runs of `apply` that stopped halfway, and that their user has neither finished nor abandoned.
- * It uses the runs' journals, not their locks, so it works on any machine, and also after a repair has closed a run.
+ * Finds the `runbook apply` runs that stopped halfway and were never finished or abandoned by the user. It reads the runs'
+ * journals rather than the host locks, so it works from any machine, and even after `runbook repair` has released the locks.
  */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -25,17 +25,17 @@ import {
 } from './runFolder.ts'
 
 /**
- * The file that marks a run on the hosts as abandoned by its user.
- * It holds the run's number of starts, so a later resume invalidates it.
+ * Name of the file on the hosts that marks a run as abandoned by the user.
+ * The file contains how many times the run had been started, so resuming the run later makes the mark invalid.
  */
 const ABANDONED_MARKER = 'abandoned.kept'
 
-/** The search is limited, because each run of another command, such as a nightly backup, costs a download. */
+/** Maximum number of runs to look at on the hosts. Each costs a download, even an irrelevant run such as a nightly backup. */
 const RECENT_COPIES_TO_SEARCH = 50
 
 export interface OpenApply {
   readonly run: StoredRun
-  /** The host that has the run, if this machine lacks it or has only an older part. */
+  /** The host to download the run from. Set if this machine lacks the run, or has an outdated copy of its journal. */
   readonly fromHost?: HostName
   /** The steps that rollbacks of the run have finished. */
   readonly undoSteps: ReadonlySet<StepId>
@@ -63,8 +63,8 @@ function ignoreSilentHost(error: unknown): undefined {
 }
 
 /**
- * Lists the open runs since the last `apply` of the whole playbook, including that one, the newest first.
- * @param sessions without them, only this machine's runs are looked at
+ * Lists the unfinished `runbook apply` runs, newest first. The search ends with the last run that covered the whole playbook.
+ * @param sessions connections to the hosts. If omitted, only the runs stored on this machine are searched.
  */
 export async function listOpenApplies(
   playbook: ValidPlaybook,
@@ -125,7 +125,10 @@ function tryToLoadRun(runsDir: string, id: string): StoredRun | undefined {
   }
 }
 
-/** Returns undefined for the run of another command, and if no copy is whole. */
+/**
+ * Downloads a run from several hosts, and returns the copy with the longest journal.
+ * Returns undefined if no copy is intact, or if the run belongs to a command such as a backup or restore.
+ */
 async function readLongestCopy(id: string, hosts: readonly HostName[], runsDir: string, sessions: Sessions) {
   const readOn = async (fromHost: HostName) => {
     const originFile = await downloadRunFile(fromHost, `${id}/run.kept`, sessions)

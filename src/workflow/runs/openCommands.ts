@@ -37,7 +37,10 @@ export function listUnfinishedSteps(run: RunWithJournal): readonly Step[] {
   return run.plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
 }
 
-/** Lists the custom steps that a resume does not repeat. After a cleanup, it begins their group again. */
+/**
+ * Lists the user-defined steps that are done and that a resume will skip.
+ * If a group of steps failed and was cleaned up, a resume restarts the whole group, so its steps are not listed.
+ */
 export function listFinishedCustomSteps({ steps }: Plan, journal: Run): readonly Step[] {
   const reopened = new Set(journal.cleanup?.repeat)
   return steps.filter(
@@ -45,14 +48,17 @@ export function listFinishedCustomSteps({ steps }: Plan, journal: Run): readonly
   )
 }
 
-/** Lists the steps that earlier runs have finished, and that this continuation of them does not repeat. */
+/** For a plan made by `runbook resume --edited`: lists the steps that it omits because earlier runs have finished them. */
 export function listStepsFinishedBefore({ continues, steps }: Plan): readonly StepId[] {
   const planned = new Set(steps.map(({ id }) => id))
   const repeatedLoops = new Set(steps.filter(({ loop }) => loop?.repeats).map(({ id }) => id))
   return continues?.finished.filter(id => !planned.has(id) && !repeatedLoops.has(getTemplateId(id))) ?? []
 }
 
-/** Lists the steps whose registered output has failed an `assert`. Only running them again can produce a different value. */
+/**
+ * Lists the steps whose saved output (`register`) made a later `assert` step fail.
+ * The assertion will keep failing until these steps run again and produce a different output.
+ */
 export function listFailedMeasurements({ steps }: Plan, journal: Run): readonly Step[] {
   const failed = steps.filter(
     step => journal.steps.get(step.id)?.state === 'failed' && wouldAssertFailAgain(step),
@@ -61,7 +67,9 @@ export function listFailedMeasurements({ steps }: Plan, journal: Run): readonly 
   return steps.filter(({ id }) => ids.has(id))
 }
 
-/** True if a step may have finished without runbook seeing it. A command that was killed by its timeout has not finished. */
+/**
+ * True if a step may have finished on its host after runbook stopped watching it. False if the step was killed by its timeout.
+ */
 export const mayHaveFinishedUnseen = ({ state, sent, failure }: StepRun): boolean =>
   sent === true || state === 'running' || (state === 'in-doubt' && failure?.why !== 'timeout')
 
@@ -72,8 +80,9 @@ export function isCleanupCutOff({ steps }: Plan, journal: Run): boolean {
 }
 
 /**
- * True if a new `apply` would repeat work of this run.
- * Outside a procedure, it skips a finished step that has a goal, unless that step stops a unit that has since been started again.
+ * True if running `runbook apply` again would repeat work that this run has done. A new apply normally skips a finished step
+ * whose postcondition (`goal`) still holds. The exceptions are playbooks marked as a one-off procedure, and steps that stop a
+ * systemd unit which has since been started again.
  */
 export function wouldApplyRepeatWork(plan: Plan, journal: Run): boolean {
   const isAction = ({ opaque, goal }: Step): boolean =>
@@ -91,14 +100,17 @@ export function wouldApplyRepeatWork(plan: Plan, journal: Run): boolean {
   )
 }
 
-/** Lists the steps up to a finished irreversible one, in groups that were cleaned up or that are beginning again. */
+/**
+ * When a group of steps fails and is cleaned up, a resume normally restarts the group.
+ * Lists the steps that are unsafe to repeat in that case: a finished irreversible step, and the steps before it in the group.
+ */
 export function listStepsNotToBeginAgain(plan: Plan, journal: Run): readonly Step[] {
   const kept = plan.steps.filter(({ id }) => journal.steps.get(id)?.kept).map(({ id }) => id)
   const repeat = [...(journal.cleanup?.repeat ?? []), ...kept]
   return listStepsUpToIrreversible(plan, { ...journal, cleanup: { steps: [], repeat } })
 }
 
-/** Lists the finished custom steps that have changed a host, and that a new `apply` must therefore not repeat unasked. */
+/** Lists the finished user-defined steps that have changed a host. A new `runbook apply` must not repeat them silently. */
 export function listFinishedChanges(plan: Plan, journal: Run): readonly Step[] {
   const measurements = new Set(listFailedMeasurements(plan, journal).map(stepIdWithoutHost))
   return listFinishedCustomSteps(plan, journal).filter(
@@ -123,7 +135,7 @@ export function getUnfinishedWork({ plan, origin }: PlanWithOrigin, journal: Run
   }
 }
 
-/** A step's main work is its command with the longest time limit. */
+/** True if the step stopped at a wait before its main work began. The main work is the command with the longest timeout. */
 function isWaitingBeforeLongestCommand({ id, run: ops }: Step, journal: Run): boolean {
   const { open: runningIndex = 0, ended: finishedIndexes = [] } = journal.steps.get(id) ?? {}
   const firstUnfinishedIndex = Math.max(runningIndex, ...finishedIndexes.map(index => index + 1))

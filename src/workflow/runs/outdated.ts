@@ -59,8 +59,8 @@ export async function tryLoadPlaybookOfRun(run: PlanWithOrigin, io: Io): Promise
 }
 
 /**
- * True for a restore into a copy.
- * `status` is not run afterwards, since it would send the stacks' client requests to the original.
+ * True if the run restores another environment's backup, creating a copy of that cluster. The checks of `runbook status` are
+ * skipped after such a run, because their test requests to the stacks would go to the original cluster.
  */
 export const isRunOfCopy = ({ origin: { by } }: PlanWithOrigin): boolean =>
   by?.verb === 'restore' && by.from !== undefined
@@ -108,12 +108,13 @@ export interface PlanTrial {
   readonly newPlan: NewPlan | undefined
 }
 
-/** Makes a run's plan again without running it. */
+/** Plans a run's command again from the hosts' current state, without executing the new plan. */
 export type TryNewPlan = (run: StartedRun) => Promise<PlanTrial>
 
 /**
- * Returns the verdict on the cluster and the remedy for it, as lines; undefined if there is no better advice than the run's own.
- * @param mayResume true if a resume is the alternative
+ * Diagnoses the cluster after a failed run, and returns lines that say what is wrong and how to fix it.
+ * Returns undefined if there is no better advice than what the run would suggest anyway.
+ * @param mayResume true if the run would otherwise suggest `runbook resume`
  */
 export type ConsultRemedies = (run: StartedRun, mayResume?: true) => Promise<readonly string[] | undefined>
 
@@ -141,14 +142,17 @@ export function isRestoreOfSelectedData({ origin: { by } }: StartedRun): boolean
   return by?.verb === 'restore' && by.only !== undefined
 }
 
-/** True if `restore --volume` or `--service` has put all its data in place. A new plan would do that again. */
+/** True if `runbook restore --volume` or `--service` has already restored all its data. A new plan would restore it again. */
 export function hasRestoredAllSelectedData(run: StartedRun, journal: Run): boolean {
   const loads = run.plan.steps.filter(({ kind }) => kind === 'volume.restore' || kind === 'service.load')
   const isDone = ({ id }: Step): boolean => journal.steps.get(id)?.state === 'done'
   return isRestoreOfSelectedData(run) && loads.length > 0 && loads.every(isDone)
 }
 
-/** Returns the command that plans a failed `apply` anew, without repeating a custom step that has changed a host. */
+/**
+ * Returns the command to suggest when a failed `runbook apply` needs a new plan. If another `runbook apply` would repeat
+ * user-defined steps that have already changed a host, this suggests `runbook resume --edited` instead.
+ */
 export function adviseAfterFailedApply(run: StartedRun, journal: Run, cwd: string): AdvisedCommand {
   const { plan } = run
   if (!wouldApplyRepeatWork(plan, journal)) return adviseApply(run, cwd)
@@ -166,19 +170,19 @@ export function adviseAfterFailedApply(run: StartedRun, journal: Run, cwd: strin
 const getStepName = ({ title, host }: Step): string =>
   title.endsWith(` on ${host}`) ? title.slice(0, -` on ${host}`.length) : title
 
-/** Returns the command that replaces the rest of a failed run with a new plan. */
+/** Returns the command that the user should run to replace a failed run's remaining steps with a new plan. */
 function adviseNewPlan(run: StartedRun, journal: Run, cwd: string): AdvisedCommand {
   const command = run.origin.by
   const isApply = command === undefined
   const isPlainBackup = command?.verb === 'backup' && !command.trial
   const { id, file, runsDir } = getRunAddress(run, cwd)
-  // `resume --replan` takes over the host locks that a run with running steps has kept.
+  // If steps may still be running, the hosts are still locked, and only `runbook resume --replan` can take over those locks.
   const canRepeatCommand = !mayHaveStepsStillRunning(run) && (isApply || isPlainBackup)
   if (!canRepeatCommand) return { verb: 'resume', subject: id, flags: { runsDir, replan: true } }
   return isApply ? adviseAfterFailedApply(run, journal, cwd) : { verb: 'backup create', file }
 }
 
-/** A failure that a resume would only repeat. `isPlanAtFault` is false if a new plan would fail in the same way. */
+/** A failure that would happen again if the run were resumed. `isPlanAtFault` is true if a new plan might avoid the failure. */
 interface RepeatedEnding {
   readonly why: string
   readonly isPlanAtFault: boolean
@@ -190,13 +194,14 @@ export function explainRepeatedFailure({ steps }: Run): string | undefined {
   return id && `${id} has failed again`
 }
 
-/** Tells from a run's last ending whether a resume would only repeat it. */
+/** Looks at how a run last ended, and returns the reason if resuming it would just end in the same way. */
 export function findRepeatedEnding(
   { plan, origin: { by, winds: replacedRunIds } }: StartedRun,
   { outcome, held = [], steps, cleanup }: Run,
   wasResumed: boolean,
 ): RepeatedEnding | undefined {
-  // A step is held back because a member is down, and the old plan does not repair that member.
+  // A step was not started because the cluster would lose its quorum while another member is down.
+  // The old plan does not repair that member, so another resume would stop at the same step.
   if (outcome === 'stopped' && wasResumed && held[0])
     return { why: `${held[0].step} was held back again to keep a quorum`, isPlanAtFault: true }
   if (outcome !== 'failed') return undefined
@@ -210,15 +215,16 @@ export function findRepeatedEnding(
       return { why: `${step.id} would only check the same file again`, isPlanAtFault: by?.verb !== 'restore' }
     if (failure?.why === 'exit' && wouldAssertFailAgain(step, cleanup?.repeat))
       return { why: `${step.id} would check the same values again`, isPlanAtFault: true }
-    // The plan has the spool's path, so a resume would not see the edit that the message asks for.
+    // The error asks the user to point `backup.spool` at a larger disk.
+    // The old path is stored in the plan, so a resume would ignore that edit.
     if (failure?.why === 'exit' && failure.lastLines.at(-1)?.endsWith('backup.spool'))
       return { why: `${step.id} would use the same spool again`, isPlanAtFault: true }
     if (failure?.why === 'exit' && isCommandOp(step.run[failure.op]))
       return { why: `${step.id} starts its failed command only in a new run`, isPlanAtFault: true }
     if (failure?.why === 'goal-not-met' && isApplyOrColdStart && isBuiltInWait(step))
       return { why: `${step.id} has waited in vain`, isPlanAtFault: false }
-    // The manager has accepted its unlock key.
-    // Only the other managers can tell why it has not rejoined: they may have removed it.
+    // The swarm manager accepted its unlock key but has not rejoined, so unlocking it again will not help.
+    // Only the other managers can tell why: for example, they may have removed it from the swarm.
     if (failure?.why === 'goal-not-met' && ['docker.unlock', 'docker.awake'].includes(step.kind))
       return { why: `${step.id} has not brought its manager back`, isPlanAtFault: false }
     if (failure?.why === 'exit' && step.kind === 'volume.start' && attempt > 1)
@@ -230,8 +236,9 @@ export function findRepeatedEnding(
 }
 
 /**
- * Returns a function that suggests a better command than `runbook resume` for failures that resuming would only repeat.
- * @param resumed set for a resumed run. The plan of any other run was accepted a moment ago, and is not tried again.
+ * Returns a function that suggests a better command than `runbook resume` if resuming would fail in the same way.
+ * @param resumed set for a resumed run, to test whether a new plan would be accepted before suggesting it. Other runs skip that
+ *   test, because their plan was accepted a moment ago.
  */
 export function createNextCommandSuggesterForFailedRun(
   startedRun: StartedRun,
@@ -242,11 +249,12 @@ export function createNextCommandSuggesterForFailedRun(
     const { id, file, runsDir } = getRunAddress(startedRun, cwd)
     if (isRollbackAdvised(startedRun, run)) return { verb: 'rollback', subject: id, flags: { runsDir } }
     const ending = findRepeatedEnding(startedRun, run, resumed !== undefined)
-    // A changed file or secret interrupts a step, which leaves the run in doubt if the step had begun.
+    // A step is interrupted when a file or secret that it needs has changed.
+    // If the step had already begun, the run ends as 'in-doubt' rather than 'failed', but it should get the same advice.
     const isInterrupted = [...run.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
     const hasFailed = run.outcome === 'failed' || (run.outcome === 'in-doubt' && isInterrupted)
     const status = { verb: 'status', file }
-    // A rollback cannot be planned again: the new plan would repeat the run that the rollback undoes.
+    // Never suggest a new plan for a failed rollback: the new plan would redo the changes that the rollback was undoing.
     if (startedRun.plan.steps.some(isUndo)) return ending || explainRepeatedFailure(run) ? status : undefined
     const needsNewPlan = (resumed?.isOutdated === true && hasFailed) || ending?.isPlanAtFault === true
     const mayReplan = needsNewPlan && !hasRestoredAllSelectedData(startedRun, run)
@@ -257,8 +265,8 @@ export function createNextCommandSuggesterForFailedRun(
 }
 
 /**
- * Returns a function that gives the advice of `status` after a failure that may have cost a quorum, or whose next command is
- * `status`.
+ * Returns a function that produces detailed advice after a failed run. It diagnoses the cluster as `runbook status` does in two
+ * cases: the cluster may have lost its quorum, or the user would be told to run `runbook status` anyway.
  */
 export function createFailedRunAdviser(
   startedRun: StartedRun,

@@ -13,11 +13,14 @@ import type { RunOrigin } from './runFolder.ts'
 export interface RunConnection {
   readonly runtime: Runtime
   readonly sessions: Sessions
-  /** Answers that stand in for the run's own queries, which must not be sent. */
+  /** If set, these results are used instead of sending the run's own queries, which are untrusted in a downloaded run. */
   readonly knownFacts?: Facts
 }
 
-/** Returns how to log in to the hosts of a run. Those of a fetched run that the playbook lacks are left out. */
+/**
+ * Returns the SSH settings for a run's hosts. A run that was downloaded from a host could be forged, so its settings are taken
+ * from the local playbook instead, and hosts that the playbook does not list are skipped.
+ */
 function chooseTrustedLogins(origin: RunOrigin, plan: Plan, without: readonly HostName[] = []) {
   const { ssh, fetched } = origin
   const wasPlanMadeOnThisMachine = !fetched
@@ -38,8 +41,8 @@ export function connectToRunHosts(origin: RunOrigin, plan: Plan, io: Io) {
 }
 
 /**
- * Connects for a resume or rollback: reads all secrets that the plan needs, and lists the facts to read.
- * @param readOnly opens read-only sessions, which need no secrets of steps and do not try these hosts
+ * Connects to the hosts for a resume or rollback. Reads all secrets that the plan needs, and returns the plan's queries.
+ * @param readOnly if set, opens read-only sessions, does not read the steps' secrets, and skips the unreachable `silentHosts`
  */
 export async function connectToContinueRun(
   origin: RunOrigin,
@@ -48,7 +51,8 @@ export async function connectToContinueRun(
   readOnly?: { readonly silentHosts: readonly HostName[] },
 ): Promise<RunConnection & AsyncDisposable & { readonly refs: readonly FactRef[] }> {
   const without = [...(plan.without?.hosts ?? []), ...(readOnly?.silentHosts ?? [])]
-  // A query may carry a command or name a secret, and nobody has seen those of a fetched run yet.
+  // A query can contain a command or refer to a secret.
+  // The queries of a run that was downloaded from a host are untrusted until the user has reviewed them, so do not send them yet.
   const areQueriesUnreviewed = readOnly && origin.fetched
   const queries = areQueriesUnreviewed ? [] : listPlanQueries(plan).filter(ref => !without.includes(ref.host))
   const mayNameSecrets = [readOnly ? queries : plan.steps, listCommandsOfQueries(queries)]

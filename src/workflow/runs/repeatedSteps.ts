@@ -31,7 +31,10 @@ interface NewApply {
   readonly runsDir: string
   /** The runs that `resume --replan` replaces. */
   readonly continues?: readonly string[]
-  /** The commit whose plan a pull request shows, with this finding, to those who approve it. */
+  /**
+   * In a CI job, the commit being applied. If it differs from the failed run's commit, repeating steps is just a warning, which
+   * the reviewers of the pull request see with the plan.
+   */
   readonly mergedCommit?: string | undefined
 }
 
@@ -49,7 +52,8 @@ export async function checkRepeatedSteps(
   io: Io,
 ): Promise<Observation> {
   const { plan, facts } = observation
-  // `resume --replan` of a continuation leaves out only what the runs before that one have finished.
+  // A plan from `runbook resume --edited` already omits the finished steps, so it needs no check. But if that run fails too and
+  // is replaced with `--replan`, the new plan omits only the steps from before that run, so it must be checked.
   const [replaced = plan.continues?.run] = args.continues ?? []
   if ((plan.continues && plan.continues.run === replaced) || !plan.steps.some(isPlaybookAction))
     return observation
@@ -89,7 +93,11 @@ export async function checkRepeatedSteps(
 const isCustomChange = (step: Step): boolean =>
   isPlaybookAction(step) && !PASSIVE_STEP_KINDS.includes(step.kind)
 
-/** A step that was interrupted may have finished since. The cleanup of a group runs in every attempt, except for its POSTs. */
+/**
+ * Lists the steps of a failed run that a new plan should not repeat.
+ * This includes interrupted steps, which may have finished on the host since.
+ * Cleanup steps are meant to run in every attempt, so they are included only if they send a request such as a POST.
+ */
 function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId> {
   const journal = replayJournal(run)
   const interrupted = run.plan.steps.filter(({ id, inDoubt }) => {
@@ -105,8 +113,8 @@ function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId
 }
 
 /**
- * True if restarting a procedure may do harm.
- * It is harmless only if no finished step is irreversible, and some of them now do different work, as for a corrected release.
+ * True if it may be harmful to restart a one-off procedure from its first step. A restart counts as harmless when no finished
+ * step is irreversible and at least one finished step has since been changed, for example to deploy a corrected release.
  */
 function wouldHarmProcedure({ run }: OpenApply, finished: ReadonlySet<StepId>, plan: Plan): boolean {
   const stepsNow = new Map(plan.steps.map(step => [step.id, step]))
@@ -119,7 +127,7 @@ function wouldHarmProcedure({ run }: OpenApply, finished: ReadonlySet<StepId>, p
   return !run.plan.steps.some(step => finished.has(step.id) && isOtherWorkNow(step))
 }
 
-/** True for a later pull request, which is how a playbook is corrected in CI. */
+/** True if this CI job applies a different commit than the failed run did. In CI, a playbook is fixed by a new pull request. */
 function isCorrectedInReview({ run }: OpenApply, { mergedCommit }: NewApply): boolean {
   const failedCommit = run.origin.reviewed?.commit
   return mergedCommit !== undefined && failedCommit !== undefined && mergedCommit !== failedCommit

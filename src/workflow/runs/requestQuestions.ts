@@ -1,4 +1,4 @@
-/** Keeps a resume from repeating a POST, a PATCH or an irreversible step, until the operator has decided about it. */
+/** Stops `runbook resume` from repeating a POST, a PATCH or an irreversible step until the user has said whether to repeat it. */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -12,7 +12,10 @@ import { isCleanupCutOff, replayJournal } from './openCommands.ts'
 import { getRunAddress } from './outdated.ts'
 import type { StoredRun } from './runFolder.ts'
 
-/** Lists the requests that have failed, and the finished requests and irreversible steps of the groups that begin again. */
+/**
+ * Lists the steps that the user must decide about with `--assume` before a resume. These are HTTP requests that have failed, plus
+ * the sent requests and irreversible steps in any group of steps that the resume would restart.
+ */
 export function listRequestsToDecide(run: StoredRun): readonly Step[] {
   const journal = replayJournal(run)
   if (isCleanupCutOff(run.plan, journal)) return []
@@ -23,7 +26,7 @@ export function listRequestsToDecide(run: StoredRun): readonly Step[] {
   )
 }
 
-/** @throws CommandError unless `--assume` names each of these steps */
+/** Throws if a resume would repeat an HTTP request or an irreversible step that the user has not covered with `--assume`. */
 export function requireRequestsDecided(
   run: StoredRun,
   assumed: Assumptions,
@@ -78,7 +81,10 @@ export function requireRequestsDecided(
   )
 }
 
-/** A resume stops before its groups begin again if it has sent a request to finish their cleanup. This asks about that one. */
+/**
+ * A resume may send an HTTP request while it finishes an interrupted cleanup. It then stops instead of restarting the group of
+ * steps, which would send the request again. This throws an error that asks the user to decide about that request.
+ */
 export function requireRequestsOfCleanupDecided(before: StoredRun, after: StoredRun, io: Io): void {
   const events = after.past.events.slice(before.past.events.length)
   const isHeldBack = replayJournal(before).cleanup && !events.some(({ kind }) => kind === 'steps-reopened')

@@ -73,7 +73,10 @@ export async function rollBackIfRequested(
   }
 }
 
-/** A step that was sent to its host in a sequence, but never reached, must not be undone. */
+/**
+ * Returns the run's state from its journal. Several steps may be sent to a host as one batch, and the host may never have reached
+ * the later steps. Those steps must not be undone, so this asks the hosts which steps were started.
+ */
 async function replayWithoutUnreachedSteps(storedRun: StoredRun, io: Io): Promise<Run> {
   const { plan, origin, past } = storedRun
   const run = replayJournal(storedRun)
@@ -192,7 +195,10 @@ export async function undoRun(
   return { code: lacksHosts ? exits.unreachable : code, undone: plan.steps.length }
 }
 
-/** Throws if the journal no longer describes the hosts, or if this version of runbook may misread it. */
+/**
+ * Throws if the local journal is outdated because the run was replaced or resumed elsewhere, or if an incompatible version of
+ * runbook wrote it.
+ */
 function requireUpToDateJournal(run: StoredRun, evidence: RunEvidence, io: Io): void {
   const { replaced, otherVersion, newerCopy } = evidence
   const stateOfJournalAlone = judgeRun({ replaced, otherVersion, newerCopy })

@@ -3,7 +3,8 @@ import type { Run } from '../../run/fold.ts'
 import { getVerb, type PlanWithOrigin } from './runFolder.ts'
 
 /**
- * True if an `apply` has failed in a step with `undoAdvised`, either in a wait or in the command that directly follows a wait.
+ * True if the user should be advised to roll back a failed `runbook apply`. Steps marked `undoAdvised` make a change and then
+ * test it. The test has failed if the step failed in a wait, or in the command directly after a wait.
  */
 export function isRollbackAdvised({ plan, origin }: PlanWithOrigin, run: Run): boolean {
   if (getVerb(origin) !== 'apply' || run.outcome !== 'failed') return false

@@ -23,13 +23,13 @@ function findUnfinishedRollback(runsDir: string, run: StoredRun): RunToUndo | un
   const rollback = findLastRollback(runsDir, run)
   if (!rollback || listUnfinishedSteps(rollback).length === 0) return undefined
   const [undoneRunId = '', ...earlierAttemptIds] = listReplacedRunIds(rollback.origin)
-  // Only `resume` can settle a step in doubt.
+  // If a step of the earlier rollback has an unknown outcome, only `runbook resume` can resolve it, so do not retry here.
   if (mayHaveStepsStillRunning(rollback) || !listRunIds(runsDir).includes(undoneRunId)) return undefined
   const earlierAttempts = earlierAttemptIds.map(id => loadRun(runsDir, id))
   return { storedRun: loadRun(runsDir, undoneRunId), attempts: [...earlierAttempts, rollback] }
 }
 
-/** Follows the rollbacks that have replaced a run, which may itself be one. */
+/** Returns the latest attempt to roll back a run, following the chain of retries. `run` may itself be a rollback. */
 function findLastRollback(runsDir: string, run: StoredRun): StoredRun | undefined {
   const successorId = findReplacingRun(run.at)
   const successor = successorId === undefined ? undefined : loadRun(runsDir, successorId)

@@ -19,7 +19,10 @@ import type { RunConnection } from './reconnect.ts'
 import type { RunOrigin, StoredRun } from './runFolder.ts'
 import { listStepsLostWithDisk } from './runEvidence.ts'
 
-/** Refuses a rollback that would wait in vain for a member whose host was reinstalled since the run. */
+/**
+ * Undoing a step may involve waiting for a cluster member to come back.
+ * If that member's host was reinstalled since the run, the wait would never succeed, so this throws before the rollback starts.
+ */
 export async function requireNoWaitForRebuiltHost(
   { at, plan, origin }: StoredRun,
   rollback: Plan,
@@ -41,13 +44,15 @@ export async function requireNoWaitForRebuiltHost(
 }
 
 /**
- * Refuses a rollback that would cost a quorum. The errors of a plan's other guards are printed as warnings.
- * @param facts the answers to the rollback's own queries
+ * Runs the safety checks of `runbook apply` on a rollback. Throws if the rollback would make the cluster lose its quorum.
+ * Errors from all other checks are just printed as warnings.
+ * @param facts the results of the rollback plan's queries
  */
 export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin, io: Io): Promise<void> {
   const voterKeys = new Set(plan.quorums.flatMap(({ voters }) => voters.map(({ up }) => factKey(up))))
   const stopsVoter = plan.steps.some(({ during }) => during.some(check => voterKeys.has(factKey(check))))
-  // A migration's plan is made of two playbooks, and the guards know only one.
+  // A migration's plan is made from two playbooks, but the safety checks can handle only a single playbook.
+  // So the rollback of a migration is checked only if it stops a voting member.
   const changesProduct = origin.by?.verb !== 'migrate' && !plan.steps.every(comesFromPlaybook)
   if (!stopsVoter && !changesProduct) return
   // A playbook that no longer loads must not keep anybody from undoing its run.
@@ -60,7 +65,8 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   const quiet = { ...io, err: () => undefined }
   const findings = await checkRollbackWithApplyGuards(plan, facts, playbook, quiet).catch(
     (error: unknown) => {
-      // An observation that could only have warned must not stop the rollback.
+      // If the rollback stops no voting member, the checks could only have produced warnings.
+      // Failing to run them must then not block the rollback.
       if (stopsVoter || !(error instanceof CommandError)) throw error
       return []
     },
@@ -83,7 +89,7 @@ async function checkRollbackWithApplyGuards(
   await using hosts = await readHosts(playbook, products, 'look', io)
   const { observation } = hosts
   const rollback: Observation = {
-    // The run's own quorums know nothing of a member that has died since and still votes.
+    // Use the cluster's current quorums. Those in the stored plan may omit a member that has since died but still has a vote.
     plan: { ...plan, quorums: observation.plan.quorums },
     facts: new Map([...observation.facts, ...facts]),
     refs: [],

@@ -1,5 +1,6 @@
-// The goal of an undo step is that its undo record is gone from the host.
-// But before a rollback begins, a missing record means that the step cannot be undone, never that it is already undone.
+// Some steps save a file on the host that says how to undo them (an "undo record"), and their undo is complete once that file is
+// gone.
+// But if the file is missing before the rollback starts, the step cannot be undone, and must not be mistaken for already undone.
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -9,17 +10,17 @@ import type { Event } from '../../run/event.ts'
 import { undoableFact } from '../../steps/kinds/undoRecord.ts'
 
 export interface RecordedRollback {
-  /** The undo steps whose records are on their hosts. */
+  /** The rollback plan, without the steps whose saved undo information is missing from the host. */
   readonly plan: Plan
-  /** The step whose record is gone. It stays in place, with the steps before it. */
+  /** A step whose saved undo information has disappeared from the host. Neither it nor any earlier step is undone. */
   readonly lost?: Step
-  /** The steps that ended before they were seen to write a record, and have none. */
+  /** Steps that were cut short, apparently before they saved their undo information on the host. They are not undone. */
   readonly unrecorded: readonly Step[]
 }
 
 /**
- * Cuts a rollback down to the steps whose undo records are on their hosts.
- * @param events the journal of the run that is rolled back
+ * Removes from a rollback plan the steps that cannot be undone because their saved undo information is not on the host.
+ * @param events the journal of the run that is being rolled back
  */
 export function limitToUndoRecords(
   rollback: Plan,
@@ -47,7 +48,10 @@ export function limitToUndoRecords(
   }
 }
 
-/** True if a command that names the record has succeeded, or if the step has done its work and no such command was seen to fail. */
+/**
+ * True if the journal shows that a step saved its undo information at `recordPath`. That is the case if a command that mentions
+ * the path has succeeded. If the journal has no result for any such command, it is enough that the step finished.
+ */
 function wasRecordWritten({ id, run }: Step, recordPath: string, events: readonly Event[]): boolean {
   const endedOps = events.filter(event => event.kind === 'op-ended').filter(({ step }) => step === id)
   const mentionsRecord = (opIndex: number): boolean => JSON.stringify(run[opIndex]).includes(recordPath)

@@ -49,7 +49,7 @@ export function parseAndValidateRun(id: string, { plan: planFile, run: runFile, 
   return { plan: withItemsOfJournal(plan, events), origin, journal, events }
 }
 
-/** Throws for what no schema can tell, such as an impossible order of events. */
+/** Throws for defects that schema validation cannot detect, such as journal events in an impossible order. */
 function throwUnlessReplayableAndPrintable(id: string, run: PlanWithOrigin, events: readonly Event[]): void {
   applyEvents(createRunState(id, run.plan, planDigest(run.plan)), events)
   describeCommandsForReview(run, run.plan.steps)

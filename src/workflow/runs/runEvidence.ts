@@ -86,7 +86,7 @@ export async function explainEditedSteps(
   return `${describeEdit(run)}, and a resume would repeat the old plan for ${joinFirstNames(editedIds, 1)}`
 }
 
-/** Describes a file that an unfinished step would send, and that is no longer the one of the plan. That step would fail. */
+/** Returns an error message if a local file that an unfinished step uploads has changed since planning. That step would fail. */
 export function explainChangedFile(run: StoredRun, runtime: Runtime): string | undefined {
   const requireFileChecksumsMatch = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
@@ -209,7 +209,10 @@ async function explainRebuiltHost(
   return `${describeReinstalledHost(undone.host, run)}: there is no sign of the finished step ${undone.id}`
 }
 
-/** Describes a reinstalled host that a half-done step on another host would wait for in vain, such as a manager. */
+/**
+ * A half-finished step may be waiting for another host, such as a swarm manager.
+ * If that other host has been reinstalled, the wait would never succeed, and this returns a message that says so.
+ */
 async function explainRebuiltPeer(
   run: StoredRun,
   leases: readonly HostLease[],
@@ -231,8 +234,8 @@ async function explainRebuiltPeer(
 }
 
 /**
- * Describes a reinstalled host that the unfinished steps use. The steps may still work, so `resume` is allowed.
- * But they were planned for the old disk, so a new plan is the better advice.
+ * Returns a message if the run's unfinished steps use a host that has since been reinstalled. The steps may still work, so
+ * `runbook resume` is allowed. But they were planned for the host's old contents, so the user is advised to make a new plan.
  */
 export function explainNewDisk(run: StoredRun, leases: readonly HostLease[]): string | undefined {
   const needed = listInvolvedHosts({ hosts: run.plan.hosts, steps: listUnfinishedSteps(run), quorums: [] })
@@ -243,12 +246,12 @@ export function explainNewDisk(run: StoredRun, leases: readonly HostLease[]): st
 const describeReinstalledHost = (host: HostName, { at }: StoredRun): string =>
   `${host} has no record of run ${at.id} and seems to be reinstalled`
 
-/** True if a host has never been locked. The run has locked all its hosts, so this one must have been reinstalled. */
+/** True if a host reports that it has never been locked. The run did lock it, so the host must have been reinstalled since. */
 function hasNewDisk(host: HostName, leases: readonly HostLease[]): boolean {
   return leases.some(({ host: name, epoch: timesLocked }) => name === host && timesLocked === 0)
 }
 
-/** Lists the steps whose host has been reinstalled since the run, and whose goal no longer holds there. */
+/** Lists the steps whose work was lost: their host was reinstalled after the run, and their postcondition no longer holds. */
 export async function listStepsLostWithDisk(
   steps: readonly Step[],
   leases: readonly HostLease[],

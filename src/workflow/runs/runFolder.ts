@@ -46,7 +46,7 @@ export interface RunOrigin {
   readonly ssh: SshSpec
   /** Version of runbook that started the run. Absent in runs from older versions. */
   readonly tool?: string
-  /** That version with its commit. Absent in runs of early builds. */
+  /** Version of runbook that started the run, including its git commit. Absent in runs of early builds. */
   readonly build?: string
   /** Ids of the runs that this run replaces or rolls back. The host locks that they left behind may be taken over. */
   readonly winds?: readonly string[]
@@ -55,13 +55,13 @@ export interface RunOrigin {
   readonly set?: readonly string[]
   /** The git branches whose approval rules the plan had to meet. Every new plan that finishes the run must meet them too. */
   readonly approvalBranches?: readonly string[]
-  /** The risks that an `apply` leaves on the hosts, which its resume reports too. */
+  /** The risks that remain on the hosts after this `runbook apply`. They are saved so that a resumed run can report them too. */
   readonly risks?: readonly StoredFinding[]
   /** The command that made the plan. Undefined means `runbook apply`. */
   readonly by?: PlanCommand
   /** Fingerprints of the plan's inputs, to detect later edits. Rollbacks, migrations and runs of older versions have none. */
   readonly inputs?: PlanInputs
-  /** Set by `ci apply`: the merged commit, and what another job needs to make the same plan and comment from it. */
+  /** Set by `runbook ci apply`: the merged commit, plus the inputs that a later CI job needs to reproduce the reviewed plan. */
   readonly reviewed?: {
     readonly commit: string
     readonly facts: readonly (readonly [string, Json])[]
@@ -79,7 +79,7 @@ export interface PlanInputs {
   readonly branches: readonly { readonly ref: FactRef; readonly commit: string }[]
 }
 
-/** A command other than `apply` that makes a plan, with its arguments. */
+/** The command that started a run, with its arguments. `runbook apply` has no entry here. */
 export type PlanCommand =
   /** 'converge' is the stage of `runbook repair` that sets up what is missing. */
   | { readonly verb: 'reset' | 'converge' }
@@ -87,7 +87,10 @@ export type PlanCommand =
   /** Gets a host ready to read the restic repository. */
   | { readonly verb: 'fetch' }
   | { readonly verb: 'recover'; readonly recipe: string }
-  /** With `trial`, the run makes no backup, but test-restores these volumes and `services` from the backup `set`. */
+  /**
+   * Creates the backup whose name is `set`. If `trial` is given, the run instead test-restores data from that backup: the volumes
+   * listed in `trial`, and the services listed in `services`.
+   */
   | {
       readonly verb: 'backup'
       readonly set: string
@@ -111,7 +114,7 @@ export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>):
   return formatCommand({ verb: origin.by?.verb === 'reset' ? 'apply' : 'status', file: origin.named })
 }
 
-/** The `--set` values of the run are left out, because the hosts no longer have them. */
+/** The suggested command omits the run's `--set` values, because the rollback has removed those values from the hosts. */
 export function suggestCommandAfterRollback({ named }: Pick<RunOrigin, 'named'>): string {
   return formatCommand({ verb: 'status', file: named, omitsSet: true })
 }

@@ -226,9 +226,9 @@ function startLockRenewal({ guard: leaseHooks }: JournaledRun, display: Display)
 
 /**
  * Wraps a run's access to the outside world (`Runtime`) to add four things:
- * - Commands can be told who has started the run.
- * - Uploads, image copies and requests start only once the run's journal is on disk.
- * - Image copies keep their ledger beside the run.
+ * - The name of the user who started the run is available to commands.
+ * - Uploads, image copies and HTTP requests wait until the journal has been flushed to disk.
+ * - The list of images that were already copied is stored in the runs folder.
  * - The progress display pauses while the user is prompted.
  */
 function wrapRuntime(
@@ -256,7 +256,8 @@ function wrapRuntime(
     async ask(question, answer) {
       display.suspend()
       try {
-        // A signal cancels the prompt. After Ctrl-C the operator is still there, so the cleanup's prompts are not cancelled.
+        // A signal cancels an open prompt. But if the run is already stopping after Ctrl-C, the user is still at the terminal and
+        // can answer the prompts of cleanup steps, so those prompts are not cancelled.
         const cancel = interrupt.stoppedBy() === 'SIGINT' ? undefined : interrupt.signal
         return await runtime.ask(question, answer, cancel)
       } catch (error) {
@@ -287,7 +288,8 @@ async function printSummary(
     cleanup: describeCleanup(plan, run),
     tookSeconds: (runtime.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // A resumed run has no forecast of the steps that had to run: the hosts' state before the first attempt is no longer known.
+    // Compare the steps that ran with the steps that were expected to run.
+    // For a resumed run there is no such expectation, because the hosts' state before the first attempt is no longer known.
     fidelity: compareRunWithPlan(
       withStartTime(plan, run.id),
       startedOps,
@@ -314,7 +316,7 @@ async function printSummary(
     return
   }
   const remedy = await job.next.remedy?.(report, suggestion.verb)
-  // Skip the verdict if a remedy already includes it, or if a rollback follows and reports the final state.
+  // Skip the cluster health check if the advice already includes it, or if a rollback follows and will report the final state.
   const needsVerdict = run.outcome !== 'done' && !remedy?.length && report.next !== NO_SUGGESTION
   const verdict = needsVerdict ? await job.readVerdict?.() : undefined
   const summary = { ...report, ...(verdict !== undefined && { verdict }) }
@@ -356,7 +358,10 @@ function chooseExitCode(
   return didRestoreOnlyFetchCorruptArchive(plan, run) ? exits.refused : exitCodeOfRun(run.outcome, signal)
 }
 
-/** True if a restore has only downloaded files, and found damage in one that was too large to verify in advance. */
+/**
+ * True if a restore failed on a corrupt archive, and has done nothing so far but download files.
+ * Large archives cannot be verified before the run, so their damage shows up only at this point.
+ */
 function didRestoreOnlyFetchCorruptArchive({ steps }: Plan, run: Run): boolean {
   const hasFoundCorruptArchive = ({ id }: Step): boolean => {
     const { failure } = run.steps.get(id) ?? {}
@@ -387,7 +392,8 @@ async function suggestNextCommand(run: Run, job: JournaledRun): Promise<Suggesti
   const willRollBack =
     run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)
   if (willRollBack) return { line: NO_SUGGESTION }
-  // Do not suggest `resume` for one stage of a larger command, because finishing the stage may require the later stages.
+  // If the run is one stage of a larger command such as `runbook repair`, do not suggest `runbook resume`.
+  // It would continue just this stage, which may be unable to finish without the later stages.
   if ((run.outcome === 'stopped' || nesting.isStage) && nesting.insteadOfResume !== undefined)
     return { line: nesting.insteadOfResume }
   if (nesting.isPipeline) return { line: NO_SUGGESTION }

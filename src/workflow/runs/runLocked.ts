@@ -54,7 +54,7 @@ import { isSameMachine } from '../../diagnosis/machines.ts'
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockedHosts: readonly HostName[]
   readonly continues?: readonly string[]
-  /** Earlier runs whose locks are taken over, although this run neither replaces nor undoes them. */
+  /** Ids of earlier runs that left stale locks on unused hosts. This run may take those locks, without replacing the runs. */
   readonly leftOverRuns?: readonly string[]
   /** How long to wait for hosts that another run holds, such as '10m'. */
   readonly lockTimeout: string | undefined
@@ -62,11 +62,11 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly despiteFreeze?: string | undefined
   /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
   readonly requireStillFits?: (facts: Facts, unanswered: readonly UnansweredQuery[]) => Promise<void> | void
-  /** True if planning lacked answers, so that the hosts are read again in any case. */
+  /** True if some queries got no answer during planning. The hosts are then always queried again after locking. */
   readonly hasUnansweredQueries?: boolean
   /** Called under the lock, once it is certain that the plan runs. */
   readonly beforeSteps?: (() => Promise<void>) | undefined
-  /** Absent for a resume or a rollback. */
+  /** What this run should write to the cluster description that the hosts store. Absent for a resume or a rollback. */
   readonly recording?: Recording
 }
 
@@ -133,8 +133,8 @@ export async function runLocked(job: LockedRun): Promise<number> {
     if (error instanceof CommandError) code = exits[error.exit]
     throw error
   } finally {
-    // Forget the queries that timed out, since the run may have repaired their cause.
-    // A run that only prepares a host for restic cannot.
+    // Clear the cache of timed-out queries, since the run may have fixed the cause of the timeouts.
+    // A 'fetch' run just prepares a host for restic and fixes nothing, so keep the cache in that case.
     if (verb !== 'fetch') job.runtime.memory?.forgetSilences()
     ;[ended] = await Promise.all([releaseHosts(held, code, job), replicated])
     discardUnstartedRun(at, ended.unreleasedHosts, io)
@@ -154,7 +154,8 @@ function adviseOnInterruptedRun(
   state: 'unstarted' | 'begun' | 'done',
 ): void {
   const status = formatCommand({ verb: 'status', file: getRunAddress({ at, plan, origin }, io.cwd).file })
-  // A run that only prepares a host for restic is the first part of the command that was typed.
+  // A 'fetch' run just prepares a host for restic, before the real work of the user's command.
+  // If the user presses Ctrl-C after such a run, suggest repeating that command instead of `runbook status`.
   const afterRun = origin.by?.verb === 'fetch' ? {} : { next: [status] }
   const adviceByState = {
     unstarted: { ifLocked: `runbook abandon ${formatRunArgument(at, io.cwd)}` },
@@ -175,7 +176,8 @@ async function recordNewRunOnHosts(recording: Recording, update: UpdateRecord) {
   await update((record, nowMs) => {
     const updated = playbookVersion ? withRunBegun(record, playbookVersion, nowMs) : record
     const unrecorded = formerMachines.filter(one => !record?.former?.some(old => isSameMachine(old, one)))
-    // This time is compared with the times of locks, which come from this machine's real clock even in a simulation.
+    // The timestamp must not be earlier than the real time, even in a simulation.
+    // It is later compared with the timestamps of host locks, which always come from this machine's real clock.
     return withMachinesGivenUp(
       withHostsGivenUp(updated, lostHosts, nowMs),
       unrecorded,
@@ -210,7 +212,7 @@ function startJournalReplication(job: LockedRun, pastJournal: JournalContents | 
   return replica
 }
 
-/** Marks the earlier runs as replaced on the hosts, so that no other machine can resume them. */
+/** Marks each run that this run replaces with a file on the hosts, so that the old run cannot be resumed from another machine. */
 function markEarlierRunsAsReplacedOnHosts(job: LockedRun): readonly JournalReplica[] {
   const { at: runFolder, continues: replacedIds = [], lockedHosts, sessions } = job
   return replacedIds.map(replacedId => {
@@ -261,9 +263,11 @@ async function readFactsUnderLock(
   const plannedKeys = new Set(observed.refs.map(factKey))
   for (const key of recordQueries.map(factKey)) if (!plannedKeys.has(key)) facts.delete(key)
   if (!canReuse) await requireStillFits?.(facts, current.unanswered)
-  // A resume or rollback has no new plan, so only an existing copy shows that a host keeps the record.
+  // Some hosts store a copy of the last applied configuration.
+  // A resume or rollback has no fresh plan that lists those hosts, so it updates only the hosts that already have a copy.
   const readCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)]
-  // A wiped host keeps counting as wiped. Otherwise the hosts that this run rebuilds would outvote the last real copy.
+  // A host that was found wiped at planning time must stay marked as wiped. Otherwise the hosts that this run rebuilds would vote
+  // that no configuration was ever stored, and would outvote the last host that still has a copy of it.
   const currentCopies = readCopies.filter(
     ([host, copy]) => copy || (recording && recording.copies.get(host) !== 'wiped'),
   )
@@ -271,8 +275,8 @@ async function readFactsUnderLock(
 }
 
 /**
- * Under the lock, reuses the remembered answer of a slow query that timed out, but only if the step that depends on it checks
- * again.
+ * Returns the cached results of slow queries that timed out during planning, so that they need not time out again after locking.
+ * A result is reused only if the step that depends on it repeats the check before it acts.
  */
 function recallSilences(queries: readonly FactRef[], { steps }: Plan, { facts, memory }: Runtime): Facts {
   const recalled = new Map<string, Json>()

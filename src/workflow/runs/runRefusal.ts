@@ -8,9 +8,9 @@ import type { StoredRun } from './runFolder.ts'
 import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 
 /**
- * Builds the error for a run that cannot go on as it is.
- * @param state the reason for the refusal
- * @param stateAfterTryingNewPlan the state once a new plan was tried, which chooses the advice
+ * Builds the error for a run that cannot be resumed or rolled back.
+ * @param state the run's state, which gives the reason for the error
+ * @param stateAfterTryingNewPlan the state after testing whether a new plan would be accepted. It decides the suggested command.
  */
 export function createRunRefusal(
   run: StoredRun,
@@ -20,7 +20,8 @@ export function createRunRefusal(
 ): CommandError {
   const address = getRunAddress(run, io.cwd)
   const isEdited = state.is === 'outdated' && state.cause === 'edited'
-  // The locks of an edited run have been released unless a step is open, so any command can make its new plan.
+  // If the playbook was edited, the run needs a new plan. An ordinary `runbook apply` can make that plan once the run has
+  // released its locks, which it has unless a step may still be running.
   const isReleased = isEdited && !mayHaveStepsStillRunning(run)
   const afterEdit =
     stateAfterTryingNewPlan.is === 'outdated'

@@ -26,8 +26,9 @@ import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCo
 type Ending = 'finished' | 'unfinished' | 'unknown'
 
 /**
- * Waits for the run's commands to end. Returns the run's state, with the steps that finished after the interruption marked done.
- * @throws CommandError if the run is still in progress, or if only a person can tell whether a step has finished
+ * Waits for the commands of an interrupted run to end on the hosts.
+ * Returns the run's state, in which the steps that finished after the interruption are marked as done.
+ * @throws CommandError if the run is still in progress, or if the hosts cannot tell whether a step has finished
  */
 export async function settleOpenSteps(
   run: StoredRun,
@@ -56,7 +57,8 @@ export async function settleOpenSteps(
     }
     const isAsked = mayHaveFinishedUnseen(progress) || (mayLackEvents && haveNeedsEnded(step))
     if (!isAsked) continue
-    // Built-in and repeatable steps need no answer, because the new plan checks their goals or can safely repeat them.
+    // There is no need to ask the host how a built-in or repeatable step ended.
+    // The new plan either detects that the step is already done, or can safely repeat it.
     if (!isPlaybookAction(step) || step.inDoubt === 'repeat') passed.add(step.id)
     else {
       const ending = assumed.has(step.id) ? undefined : await askHowStepEnded(run, step, progress, sessions)
@@ -66,7 +68,8 @@ export async function settleOpenSteps(
     }
   }
   if (unknown.length > 0) throw createDoubtError(run, unknown, assumed, io)
-  // When a group restarts after its cleanup, finished requests and the steps up to an irreversible one are repeated only if the operator asks.
+  // A group of steps that failed and was cleaned up is normally restarted from its beginning. But unless the user asks for it, do
+  // not repeat its sent HTTP requests, its irreversible steps, or the steps before an irreversible step.
   const settled = { ...journal, steps }
   const finished = [
     ...run.plan.steps.filter(step => hasFinishedRequest(step, settled)),
@@ -118,7 +121,7 @@ async function askHowStepEnded(
         throw error
       })
     if (exit.code === undefined) return hasBegun ? 'unknown' : 'unfinished'
-    // For a request sent from the controller, the job on the host shows only that the request was about to be sent.
+    // An HTTP request is sent from this machine, so the host's job shows only that it was about to be sent, and not its result.
     if ('request' in op || mayHaveTakenEffect(op, exit.code)) return 'unknown'
     if (exit.code !== 0) return 'unfinished'
     hasBegun = true

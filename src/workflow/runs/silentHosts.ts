@@ -7,8 +7,9 @@ import type { StoredRun } from './runFolder.ts'
 import { listHostsToLock } from './runLocked.ts'
 
 /**
- * Lets a rollback go on without the hosts that do not answer. They cannot be locked, so the returned sessions keep refusing
- * them, and their steps fail. No host is left out while a command of the run may still be at work, or if no step would remain.
+ * Lets a rollback continue without the unreachable hosts.
+ * Those hosts cannot be locked, so the returned sessions refuse to connect to them, and their undo steps fail.
+ * No host is skipped if a command of the original run may still be running, or if all undo steps are on unreachable hosts.
  */
 export async function leaveOutSilentHosts(
   run: StoredRun,

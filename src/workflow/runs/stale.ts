@@ -43,8 +43,9 @@ export function resolveApplyInput(
 }
 
 /**
- * Lets later loads and advice use the `--set` values and the inventory of a saved plan.
- * @param named the file that the command line names, for which `-i` may only repeat the plan's inventory
+ * Remembers the `--set` values and the inventory file of a saved plan, so that they are used whenever this process loads the
+ * playbook or suggests a command.
+ * @param named the file given on the command line. If `-i` was given with it, that must be the plan's own inventory.
  */
 export function rememberFlagsOfPlan(saved: SavedPlan | undefined, file: string, io: Io, named = file): void {
   if (saved === undefined) return

@@ -1,4 +1,4 @@
-/** Writes the record of what was applied (diagnosis/record.ts) to the hosts. */
+/** The hosts store a description of the cluster as it was last applied, called the "record". This file updates it. */
 import { hostname } from 'node:os'
 import type { Io } from '../../adapters/terminal/io.ts'
 import {
@@ -38,7 +38,10 @@ import type { Topology } from '../../playbook/topology.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { listDeadRegistryHostsToPrune } from '../../products/registry/formerMembers.ts'
 
-/** The hosts' copies when a plan was made, and the playbook version that its run leads to, unless the record has that already. */
+/**
+ * What a run needs in order to update the cluster description that the hosts store. `copies` is what each host had at planning
+ * time. `playbookVersion` is the configuration that the run applies, and is omitted if the hosts already store it.
+ */
 export interface Recording {
   readonly copies: RecordCopies
   readonly playbookVersion?: PlaybookVersion
@@ -71,8 +74,8 @@ export function planRecording(
     copy => canonicalJson(copy) === canonicalJson(record ?? null),
   )
   const commit = readHeadCommit(folder)
-  // Keep the stacks that have left the playbook.
-  // If one returns, its loss must not be mistaken for a stack that was never deployed.
+  // Keep listing the stacks that were removed from the playbook. If such a stack is added back and turns out to be missing from
+  // the swarm, it must count as lost rather than as never deployed.
   const formerStacks =
     lookUpAnswer(formerStacksQuery(topology, pickStackManager(topology, facts)), facts) ??
     (record?.begun ?? record?.applied)?.stacks ??
@@ -89,27 +92,34 @@ export function planRecording(
     at: new Date(io.clock.now()).toISOString(),
     by: `${localUserName()}@${hostname()}`,
     ...source,
-    // The playbook confirms a surviving copy, so that rebuilt hosts get a record too.
+    // If just one host still stores the cluster description and it matches the playbook, treat the playbook as fully applied.
+    // That way, rebuilt hosts get a copy of the description too.
     isWhole: isWhole || doesSoleCopyMatchPlaybook(copies, cluster.sections),
   }
   const formerMachines = isWhole ? listDeadMachinesToRemove(topology, facts, copies) : []
   return { copies, playbookVersion, givenUp, formerMachines }
 }
 
-/** Lists the machines outside the playbook that a recovery has dropped, or that the plan drops while they are down. They keep their old state, and may return. */
+/**
+ * Lists the machines that are no longer in the playbook and that are removed from the cluster while down, by a recovery or by
+ * this plan. Such machines still have their old state on disk, and may come back.
+ */
 function listDeadMachinesToRemove(topology: Topology, facts: Facts, copies: RecordCopies) {
   const { givenUp = [], applied: { machines = [] } = {} } = findAgreedRecord(copies) ?? {}
   const nodes = findNodesToRemove(topology, facts).flatMap(({ name, alive }) => (alive ? [] : name))
   const names = [...givenUp, ...nodes, ...listDeadRegistryHostsToPrune(topology, facts)]
-  // A killed repair may have recorded on only one host that it declares a machine lost.
-  // Trust that copy if the playbook lacks the machine.
+  // A repair that was killed may have marked a machine as lost on only one host.
+  // A single host's word is normally not enough, but accept it if the machine is also gone from the playbook.
   const noted = listUsableCopies(copies).flatMap(({ former = [] }) => former)
   const isDropped = (machine: Machine): boolean =>
     names.includes(machine.name) || noted.some(old => isSameMachine(old, machine))
   return machines.filter(machine => isDropped(machine) && !topology.hosts[machine.name])
 }
 
-/** Returns the sections that a run with skipped steps leads to. A section stays as applied unless a step of its product has work. */
+/**
+ * Predicts which settings will be in effect after a run that skips some steps. Each section of the playbook (such as `ucp`) takes
+ * its new settings if the run has a pending step for it, and otherwise keeps its last applied settings.
+ */
 function forecastSettingsAfterPartialRun(
   settingsByProduct: ClusterSections,
   record: ClusterRecord | undefined,
@@ -122,7 +132,7 @@ function forecastSettingsAfterPartialRun(
   return { ...settingsBeforeRun, ...Object.fromEntries(newSettings) }
 }
 
-/** Changes the agreed record, and writes it to each host whose copy differs. */
+/** Applies `change` to the cluster description that the hosts agree on, and writes the result to each host whose copy differs. */
 export type UpdateRecord = (
   change: (record: ClusterRecord | undefined, nowMs: number) => ClusterRecord | undefined,
 ) => Promise<void>

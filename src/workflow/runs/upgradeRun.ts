@@ -1,6 +1,6 @@
 /**
- * Brings a run that an earlier version has stored into today's shape. Each op keeps its position, since the journal and the
- * jobs on the hosts refer to it by that.
+ * Converts the plan of a run that was stored by an older version of runbook to the current format.
+ * Each operation must keep its index within its step, because the journal and the jobs on the hosts refer to operations by index.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { installByFamilyOp } from '../../os/packages.ts'
@@ -11,7 +11,7 @@ import { findResticScript } from '../../products/restic/commands.ts'
 import { listRemovedIds } from '../../products/stepEffects.ts'
 import { createServiceOpsUpgrader } from './upgradeServiceOps.ts'
 
-/** The result keeps the digest of the stored plan, because the journal and the hosts' locks identify the run by it. */
+/** The upgraded plan keeps the digest of the stored plan, because the journal and the host locks refer to that digest. */
 export function upgradePlan(stored: Plan): Plan {
   const deadReplicaIds = listDeadReplicaIds(stored.steps)
   const withCurrentServiceOps = createServiceOpsUpgrader(stored.steps)
@@ -33,7 +33,10 @@ export function upgradePlan(stored: Plan): Plan {
   return withDigestOf(stored, { ...stored, steps })
 }
 
-/** The restic scripts of version 0.5.0 would keep half-written layers after a resume. */
+/**
+ * Replaces a stored restic script with the current script.
+ * In runbook 0.5.0, the scripts kept half-written image layers after a resume.
+ */
 function withCurrentResticScript(command: Command): Command {
   const [program, , , name] = command.argv
   const script = program === 'sh' ? findResticScript(name) : undefined
@@ -47,8 +50,8 @@ function listDeadReplicaIds(steps: readonly Step[]): readonly string[] {
 }
 
 /**
- * Plans up to version 0.7.0 have one step for each dead replica, and DTR refuses the first while another replica is dead.
- * Adds to such a call the ids of the plan's later steps, whose goals then hold.
+ * Up to runbook 0.7.0, plans removed each dead DTR replica in a separate step. But DTR refuses to remove a replica while another
+ * replica is dead. So this makes the first step remove all dead replicas at once, and the later steps find nothing to do.
  */
 function withLaterDeadReplicas(command: Command, deadIds: readonly string[]): Command {
   const { argv } = command
@@ -57,7 +60,10 @@ function withLaterDeadReplicas(command: Command, deadIds: readonly string[]): Co
   return position < 0 ? command : { ...command, argv: argv.with(-1, deadIds.slice(position).join(',')) }
 }
 
-/** Early plans list Debian's packages, followed by the same number for Red Hat. Current plans have three lists. */
+/**
+ * Old plans pass the install script one list: the Debian package names, then equally many Red Hat names.
+ * This converts it to the current form, which has separate lists for Debian, Red Hat and SUSE.
+ */
 function withPackagesByFamily(op: Op): Op {
   if (!('exec' in op) || op.exec.argv[3] !== 'runbook-install') return op
   const names = op.exec.argv.slice(4) as readonly string[]
@@ -66,7 +72,10 @@ function withPackagesByFamily(op: Op): Op {
   return installByFamilyOp({ debian, redHat, suse: redHat }, op.timeoutSeconds)
 }
 
-/** Version 0.2.0 assumed that an NFS export without marker files was gone, although it might still have images. */
+/**
+ * Plans of runbook 0.2.0 assumed that an NFS export was gone if it had none of runbook's marker files, although it might still
+ * hold images. This rewrites that check to look for images instead.
+ */
 function withImagesInPlaceOfMarkers(check: Check): Check {
   const asksForMarkers =
     check.fact === 'storage.earlier' && isDeepStrictEqual(check.is, { showsMarkers: false })

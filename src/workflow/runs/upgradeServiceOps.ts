@@ -1,7 +1,7 @@
 /**
- * Version 0.3.0 changed a service's spec in the host's script. Today's scripts only send the requests that a fact has made.
- * This file gives a stored op today's script for the same change. The op keeps its position, and so its job's name: a resume
- * attaches to a command that the old version has started.
+ * In plans of runbook 0.3.0, scripts on the host edited the specs of swarm services. Now a query computes the API requests, and
+ * the scripts just send them. This file replaces each old script with the current script for the same change.
+ * Each operation keeps its index, and therefore its job name, so a resume can attach to a command that the old version started.
  */
 import { getProperty } from '../../os/text.ts'
 import type { Command, FactRef, Op, Step, Value } from '../../plan/step.ts'
@@ -52,8 +52,8 @@ export function createServiceOpsUpgrader(steps: readonly Step[]) {
 }
 
 /**
- * Replaces the first and the last op of a release's undo. The old undo sent the saved specs as they were. That takes
- * a later pin away, so that a service may start on a node without its data.
+ * Replaces the first and last operations in the undo of a stack deployment. The old undo restored the saved service specs
+ * unchanged. That dropped any constraint added since to pin a service to a node, so the service could start without its data.
  */
 function withCurrentStackUndo(ops: readonly Op[], manager: string): readonly Op[] {
   const [first] = ops
@@ -71,8 +71,9 @@ function withCurrentStackUndo(ops: readonly Op[], manager: string): readonly Op[
 }
 
 /**
- * Returns undefined for an op that keeps its script, which works by itself. Today's `revert` and `unjam` need one more op after
- * them, and a backup's `revive` needs one op for each stack. The journal has no position for those.
+ * Converts an old stack operation to the current script. Returns undefined to keep the old script, which still works.
+ * The old `revert` and `unjam` scripts and a backup's `revive` are kept, because their current versions need additional
+ * operations, and adding operations would break the indexes in the journal.
  */
 function upgradeStackOp({ argv, env = {} }: Command, manager: string, findStack: FindStack): Op | undefined {
   const [scriptName, ...args] = argv.slice(3)
@@ -105,7 +106,10 @@ function upgradeStackOp({ argv, env = {} }: Command, manager: string, findStack:
   })
 }
 
-/** Returns undefined if the op keeps its script: it starts a loader, or a service's name fits several stacks. */
+/**
+ * Converts an old volume operation to the current script. Returns undefined to keep the old script in two cases: the operation
+ * starts a temporary service that loads data, or a service's name could belong to several stacks.
+ */
 function upgradeVolumeOp(
   { argv, stdin = '' }: Command,
   manager: string,
@@ -116,7 +120,7 @@ function upgradeVolumeOp(
   const changes: ServiceChange[] = []
   const isStart = name === 'start' || name === 'release'
   if (!isStart && name !== 'hold' && name !== 'rehome') return undefined
-  // A stop has three arguments for each service: its name, its host, and its new constraints as JSON or ''.
+  // Scripts that stop services take three arguments per service: its name, its host, and its new constraints (JSON or '').
   for (let i = 0; i < args.length; i += isStart ? 1 : 3) {
     const [service = '', host = '', constraints] = args.slice(i)
     const stack = findStack(service)

@@ -1,4 +1,7 @@
-/** `resume --waive`. A waiver changes only checks of steps: commands, questions, quorums and rollbacks stay as they were approved. */
+/**
+ * `runbook resume --waive` lets a run get past a failing check.
+ * It changes nothing but the checks of steps: commands, prompts, quorum rules and rollbacks stay as they were approved.
+ */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -44,7 +47,10 @@ export function listWaivers({ past, waiver }: WaivingRun): readonly Waiver[] {
   return isNew ? [...earlier, { ...waiver, reason: maskKnownSecrets(waiver.reason) }] : earlier
 }
 
-/** Finds an unfinished step that may lose data. No check can be waived before it, since any check may be one of its guards. */
+/**
+ * Finds an unfinished step that may destroy data.
+ * While such a step remains, no check may be waived, because any of the checks might be what makes that step safe.
+ */
 function findDestructiveStepAhead({ steps }: Plan, run: Run): Step | undefined {
   const isDestructive = (step: Step): boolean => {
     const { restores, givesUp, changes } = getEffects(step)
@@ -55,7 +61,8 @@ function findDestructiveStepAhead({ steps }: Plan, run: Run): Step | undefined {
 }
 
 /**
- * Returns the plan with the waivers applied. It checks again for destructive steps, since the journal may have come from a host.
+ * Returns the plan with the waived checks replaced. The waivers come from the journal, which may have been downloaded from an
+ * untrusted host, so they are ignored if a step that may destroy data is still to come.
  */
 export function withWaivers(job: WaivingRun): Plan {
   const { at, plan, past } = job
@@ -73,7 +80,9 @@ export function withWaivers(job: WaivingRun): Plan {
   return { ...plan, steps: plan.steps.map(step => (isWaivableStep(step) ? withReplacedChecks(step) : step)) }
 }
 
-/** Asks the hosts which waivers would let a failed step's goal, its preconditions or one of its waits pass now. */
+/**
+ * Queries the hosts to find the checks that, if waived, would let a failed step get past its precondition, wait or postcondition.
+ */
 async function listHelpfulWaivers(job: WaivingRun, run: Run): Promise<readonly WaivableCheck[]> {
   const helpful: WaivableCheck[] = []
   for (const step of withWaivers(job).steps.filter(isWaivableStep)) {
@@ -119,7 +128,7 @@ export async function requireWaivable({ check }: Waiver, job: WaivingRun & Store
   )
 }
 
-/** Returns the lines to print after a failed run; '' if no waiver would be accepted, or the hosts cannot tell. */
+/** Returns a hint about `--waive` to print after a failed run. Returns '' if no waiver would help, or if that is unknown. */
 export async function formatWaiverOffer(job: JournaledRun, run: Run): Promise<string> {
   if (findDestructiveStepAhead(job.plan, run)) return ''
   const [waivable] = await listHelpfulWaivers(job, run).catch(() => [])
