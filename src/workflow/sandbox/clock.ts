@@ -1,7 +1,8 @@
 import type { Clock } from '../../run/runtime.ts'
 
 /**
- * The real clock plus the time that was skipped. The server and each command have their own, and the server keeps them in sync.
+ * A sandbox's clock: the real time plus the idle time that was skipped.
+ * The sandbox server and each runbook process have their own instance, and the server keeps them in sync.
  */
 export interface SkippingClock extends Clock {
   /** Returns the time at which the first sleep ends. */

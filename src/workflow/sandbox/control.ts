@@ -12,10 +12,11 @@ export type Call<Remote extends Handlers> = <Name extends keyof Remote & string>
   ...argument: Parameters<Remote[Name]>
 ) => Promise<Awaited<ReturnType<Remote[Name]>>>
 
-/** The calls that a command answers. */
+/** The calls that the sandbox server can make to a connected runbook process. */
 export type CommandCalls = {
   /**
-   * Sets the command's clock. Returns the time until which the command is only waiting, or the reason why no time may be skipped.
+   * Sets how far the process's clock is ahead of real time. Returns the time at which the process next wakes from a sleep, or
+   * 'busy' or 'asking' (prompting the user) if the server must not skip time.
    */
   readonly tick: (aheadMs: number) => Promise<number | 'busy' | 'asking' | undefined>
 }

@@ -97,7 +97,7 @@ function listAddressesInSlash24(address: string): readonly string[] {
   return isIPv4(address) ? Array.from({ length: 254 }, (_, i) => address.replace(/\d+$/, String(i + 1))) : []
 }
 
-/** Creates the simulated hosts of a playbook that lies in the sandbox: bare, or as `apply` leaves them. */
+/** Creates the simulated hosts for a playbook in the sandbox. Unless `isBare` is set, the playbook is already applied to them. */
 export async function createSandboxHosts(
   folder: string,
   file: string,
@@ -115,7 +115,7 @@ export async function createSandboxHosts(
     throw new CommandError(error.exit, error.message, help)
   })
   if (!isBare) addRecordOfApplyToHosts(simulation, playbook, io)
-  // The real hosts may have accounts that the playbook does not create.
+  // Real hosts may have user accounts that the playbook does not create, so the simulation accepts unknown user names.
   simulation.shared['assumesAccounts'] = true
   const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }
   addMachines(hosts, playbook.topology)

@@ -2,7 +2,6 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { openVolumeThroughItsService } from '../../simulated/volumeUses.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 
-/** @throws CommandError if no task serves with the volume */
 function openSimulatedDatabase(simulation: Simulation, volume: string) {
   const files = openVolumeThroughItsService(simulation, volume)
   if (!files)

@@ -2,7 +2,10 @@
 import { existsSync, mkdtempSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Returns the folder itself, or a new one in it if it may hold a real playbook, which a sandbox would cut off from its hosts. */
+/**
+ * Chooses the folder for a sandbox. Commands inside a sandbox cannot reach real hosts, so if the given folder may contain a real
+ * playbook, this creates a new subfolder instead.
+ */
 export function chooseSandboxFolder(folder: string): string {
   const entries = existsSync(folder) ? readdirSync(folder, { withFileTypes: true }) : []
   const hasSubfolderOrLink = entries.some(entry => !entry.isFile())

@@ -29,7 +29,7 @@ export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: 
   if (ucp) hosts.login = { username: ucp.adminUsername, secret: ucp.adminPassword.secret }
 }
 
-/** Returns the playbook that was used last with one of these hosts or sites. */
+/** Returns the path of the most recently used playbook that includes any of these hosts or sites. */
 export function findLastUsedPlaybook(hosts: SandboxHosts, names: readonly string[]): string | undefined {
   const named = names.flatMap(name => listMachinesCalled(hosts, name))
   return Object.values(hosts.machines).findLast(machine => named.includes(machine))?.playbook
@@ -93,7 +93,10 @@ const DAMAGE_BY_KEYWORD = {
 
 export type BreakablePart = keyof typeof DAMAGE_BY_KEYWORD | 'storage' | 'images' | 'address'
 
-/** Points the address or DNS name of one machine at another, which is still reached only by its own port and jump host. */
+/**
+ * Simulates that one machine's IP address or DNS name now leads to a second machine.
+ * The second machine keeps its own SSH port and jump host.
+ */
 function moveAddress(hosts: SandboxHosts, names: readonly string[]): string {
   const [from, to, ...others] = findMachines(hosts, names)
   if (!from || !to || from === to || others.length > 0)
@@ -149,7 +152,9 @@ export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: reado
 
 const STORAGE_ID = ''
 
-/** Lists what `endSimulatedOutages` can mend: machines that are off or whose engine is stopped, and the storage. */
+/**
+ * Lists the current simulated outages: machines that are off, machines whose Docker Engine is stopped, and storage that is off.
+ */
 export function listOutages(hosts: SandboxHosts): readonly { id: string; name: string; state: string }[] {
   const { simulation, machines } = hosts
   const isStorageOff = damage.listStores(simulation).some(name => getSimulatedStore(simulation, name).down)
@@ -163,7 +168,10 @@ export function listOutages(hosts: SandboxHosts): readonly { id: string; name: s
   ]
 }
 
-/** Switches on the storage and boots the machines that have an outage: the named ones, or all. Returns their names. */
+/**
+ * Ends the named outages, or all outages if no name is given, by rebooting machines and switching on the storage.
+ * Returns the names of what was repaired.
+ */
 export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[]): readonly string[] {
   const targetIds = withoutLeadingKeyword(hosts, words).flatMap(name =>
     name === 'storage' ? STORAGE_ID : findMachines(hosts, [name]).map(({ id }) => id),
@@ -176,7 +184,7 @@ export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[
   return outages.map(({ name }) => name)
 }
 
-/** Accepts the words of `break` too, as in `repair site ams`. */
+/** Drops a leading word such as `site`, so that `runbook sandbox repair site ams` works like `runbook sandbox break site ams`. */
 function withoutLeadingKeyword({ machines }: SandboxHosts, words: readonly string[]) {
   const [first = '', ...names] = words
   const isAlsoAName = Object.values(machines).some(({ name, site }) => first === name || first === site)

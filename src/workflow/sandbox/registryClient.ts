@@ -26,7 +26,7 @@ export function requestImage(
     throw new CommandError('usage', `'${image}' is not the name of an image`, 'write it like team/app:1.0')
   const fail = (reason: string) =>
     new CommandError('failed', `the ${verb} of ${repository}:${tag} failed: ${reason}`)
-  // Without any balancer, the simulated clients would go straight to the registry.
+  // If the playbook's load balancers are not set up yet, the simulated client would bypass them and succeed. Fail instead.
   if (isBalanced && !Object.keys(simulation.hosts).some(host => getSimulatedBalancer(simulation, host)))
     throw fail('no balancer is set up')
   const dtr = getSimulatedDtr(simulation)

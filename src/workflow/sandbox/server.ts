@@ -38,7 +38,10 @@ import { viewFromHost } from '../../simulator/islands.ts'
 const SPEED_FACTOR = 400
 /** Maximum time skipped at once. It limits the harm of wrongly assuming that everything is waiting. */
 const MAX_SKIP_MS = 1_000
-/** If a command takes longer than this to answer, for example after Ctrl-Z, time is skipped without it. */
+/**
+ * The server asks each runbook process before it skips time.
+ * A process that does not reply within this time, for example after Ctrl-Z, is ignored.
+ */
 const TICK_TIMEOUT_MS = 2_000
 const IDLE_END_MS = 15 * 60_000
 /** Time that passes after damage or a repair, so that the members of the cluster have noticed it. */
@@ -95,7 +98,7 @@ export async function serveSandbox(
   await once(listener, 'listening')
   const ownSocket = findSocket()
 
-  /** Skips the time in which the hosts and all commands only wait. */
+  /** Fast-forwards the clock to the next timer if the simulated hosts and all runbook processes are just waiting. */
   const skipTime = async (): Promise<void> => {
     const before = activity.count
     const answers = await Promise.all(
@@ -160,7 +163,7 @@ function createHandlers(
       },
     }
   }
-  // Leases age in real time, because their heartbeats come in real time.
+  // Host locks must age in real time rather than simulated time, because runbook renews them in real time.
   const connect = spoil(
     connectSimulator(simulation, [simulator], clock, {
       datesFiles: true,

@@ -10,14 +10,14 @@ import type { SimulatedHost, Simulation } from '../../simulator/simulation.ts'
 export interface Machine {
   /** Its key in the simulation. */
   readonly id: string
-  /** Its name and site in the playbook that was used last. */
+  /** The machine's name in the most recently used playbook that lists it. `site` comes from the same playbook. */
   readonly name: string
   readonly site: string | undefined
-  /** The path of that playbook in the sandbox. */
+  /** Path in the sandbox of the most recently used playbook that lists this machine. */
   readonly playbook?: string | undefined
-  /** True if that playbook is a copy on spare hosts. */
+  /** True if the machine is a spare host, onto which a copy of another cluster is restored. */
   readonly isOfCopy?: true
-  /** Its state with a new disk. */
+  /** The machine's state when freshly installed. It is used to simulate a wiped disk. */
   readonly fresh: SimulatedHost
 }
 
@@ -33,7 +33,10 @@ interface StateFiles {
   readonly hosts: {
     readonly simulation: Simulation
     readonly machines: { [key: string]: Machine }
-    /** Maps the key of each address that has moved to the key of the machine that has it now. */
+    /**
+     * The addresses that `runbook sandbox break address` has moved to another machine.
+     * Maps the key for the moved address (see `getMachineKey`) to that machine's key in `machines`.
+     */
     moved?: { [key: string]: string }
     /** The playbooks' own commands by step id. Those that cannot be simulated are assumed to work. */
     readonly commands: { [id: string]: Step }
