@@ -44,15 +44,15 @@ export interface AdviceContext extends StatusContext {
 export interface ClusterAdvice {
   /** The advice, most urgent first. Empty if there is nothing to do. */
   readonly advice: readonly Advice[]
-  /** The recipes that fit, and that are not known to have nothing to do. */
+  /** The recovery procedures that apply to the cluster's state, except for procedures known to have nothing to do. */
   readonly recipes: readonly RecipeName[]
-  /** The errors with which repairs would be refused. */
+  /** The errors that would block a repair if the user tried it. */
   readonly refusals: readonly Finding[]
 }
 
 /**
- * Advises the remedies whose commands would be accepted and have something to do.
- * @param knownErrors errors that were already found in the facts, and that would also refuse `apply`
+ * Returns the advice of `runbook status`. A command is recommended only if its plan would be accepted and has work to do.
+ * @param knownErrors errors that were already found in the hosts' state, and that would also block `runbook apply`
  */
 export async function adviseOnCluster(
   context: AdviceContext,
@@ -72,7 +72,7 @@ export async function adviseOnCluster(
   const idleRestores = idleRepairs.filter(repair => repair.verb === 'restore')
   const postponed = idleRestores.flatMap(restore => awaitHostsForRestore(restore.set))
   const waits = postponed.filter(remedy => usefulRepairs.length === 0 && remedy.when(diagnosis))
-  // On a stopped or wiped cluster, the errors are only symptoms of that, so they are not shown.
+  // If the cluster is stopped or has lost its data, most errors are just symptoms of that, so they are not shown.
   const isCauseKnown =
     usefulRepairs.length + waits.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
   const mustPersonAct =
@@ -126,14 +126,15 @@ const isApplyOrConverge = (repair: Repair | undefined): boolean =>
   repair?.verb === 'apply' || repair?.verb === 'converge'
 
 /**
- * Returns a function that plans a repair, and caches the result.
- * It reports no work for `apply` while an edit is unapplied, nor for `converge` on a healthy cluster.
+ * Returns a cached function that plans a repair command, to see whether it is worth recommending. It does not recommend `apply`
+ * if that would roll out pending playbook edits, nor `converge` (setting up what is missing) on a healthy cluster.
  */
 function createCachedRepairForecaster(context: AdviceContext) {
   const { isNothingInstalled, diagnosis } = context
   const hasPendingEdit = diagnosis.edit !== undefined
-  // Without an edit, the baseline differs from the playbook only in removing replaced machines.
-  // Of those steps, `apply` has only the deletion of their marker files.
+  // A cluster that looks healthy may still have replaced machines to remove, which is work for a repair. We recognize that case
+  // by comparing two plans. The repair's plan has pending steps, but the plan of `runbook apply` has nothing to do beyond
+  // deleting those machines' marker files.
   const markerDeletions = context.observation.plan.steps.filter(({ kind }) => kind === 'registry.forget')
   const deletesMarker = ({ step }: { step: string }) => markerDeletions.some(({ id }) => id === step)
   const hasOnlyRemovalsLeft = !hasPendingEdit && diagnosis.hasDrift && context.drift.every(deletesMarker)
@@ -170,7 +171,9 @@ function lacksOnlyBackup({ errors }: RepairForecast): boolean {
   return errors.length > 0 && errors.every(finding => means(finding, 'backupRequired'))
 }
 
-/** Plans the repair of each remedy, and drops the remedies whose repair would be refused or has nothing to do. */
+/**
+ * Goes through the possible fixes for the diagnosis, and plans each. Drops the fixes that would be refused or would do nothing.
+ */
 async function selectUsefulRemedies(
   diagnosis: Diagnosis,
   forecast: (repair: Repair) => Promise<RepairForecast>,
@@ -187,8 +190,8 @@ async function selectUsefulRemedies(
       const key = JSON.stringify(repair)
       if (triedKeys.has(key) || usefulRepairs.some(earlier => doesRepairCoverOther(earlier, repair))) continue
       triedKeys.add(key)
-      // Skip this remedy, since it could deploy stacks with the wrong values.
-      // The next one starts the cluster too, but deploys nothing.
+      // The cluster is stopped, so the variable values of the deployed stacks are unknown, and this fix could redeploy the stacks
+      // with wrong values. Skip it: the next fix in the list also starts the cluster, but deploys nothing.
       if (isApplyOrConverge(repair) && diagnosis.isAsleep && areReleasedValuesUnknown(context)) continue
       const { errors, hasWork } = await forecast(repair)
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
@@ -196,10 +199,11 @@ async function selectUsefulRemedies(
       if (errors.length > 0 || !hasWork) continue
     }
     if (repair || !remedies.some(earlier => earlier.say === remedy.say)) remedies.push(remedy)
-    // Stop here: later remedies would set up replacements for members that may still come back.
+    // Stop here, because the later fixes in the list would replace cluster members that may still come back.
     if (remedy.isLast || remedy.alsoGivesUp?.(diagnosis).length) break
   }
-  // A refusal after a useful repair does not matter yet. A refusal before one matters only for `apply` and `restore`.
+  // If there is a repair that can run now, errors that block other repairs mostly do not matter yet.
+  // The exceptions are errors that block a more urgent `apply`, `converge` or `restore`.
   const matters = (repair: Repair) =>
     usefulRepairs.length === 0 || isApplyOrConverge(repair) || repair.verb === 'restore'
   const refusals = refusedRepairs.filter(({ repair }) => matters(repair)).flatMap(({ errors }) => errors)
@@ -217,7 +221,8 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
       say: 'see what differs, and choose between the released values and those of the playbook',
       ...offerCommands([{ verb: 'plan', file, flags: { without: diagnosis.silent } }]),
     }
-  // A pending custom step may come from a manual change on the host or from an edit of the playbook. The hosts cannot tell which.
+  // A user-defined step may be pending because someone changed the host by hand, or because the playbook was edited.
+  // There is no way to tell which, so advise looking at the plan first.
   const mayBeEdit = diagnosis.mayStepsBeEdited === true && !context.isNothingInstalled
   const mustReviewFirst = (prunes: boolean | undefined): boolean =>
     mayBeEdit || (!prunes && (context.isHealthy || isCustomStepDueInService(context)))
@@ -226,7 +231,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
       ...offerCommands([{ verb: 'plan', file, flags: { without: diagnosis.silent, prune: repair.prune } }]),
     }
-  // Hosts that were named with `--without` have been given up already.
+  // List the hosts that this fix would declare lost. Omit hosts that the user has already excluded with `--without`.
   const hostsAtStake =
     repair?.verb === 'replace'
       ? repair.hosts
@@ -253,7 +258,9 @@ function isCustomStepDueInService({ isServed, isNothingInstalled, observation }:
   return isClusterInService && customSteps.some(step => dueIds.includes(step.id))
 }
 
-/** Returns sentences that say which volumes are lost with these hosts, and how to get the first one's data back. */
+/**
+ * Returns sentences that warn about the volumes on hosts that would be declared lost, and say how to recover the first volume.
+ */
 function adviseOnFirstVolumeOfLostHosts(
   hosts: readonly HostName[],
   context: StatusContext,
@@ -275,7 +282,7 @@ function adviseOnFirstVolumeOfLostHosts(
   ]
 }
 
-/** @param isAlreadyShownAsCause true if the error is among the causes, so that its message need not be repeated */
+/** Advises running `runbook explain` for an error. Omits the error's message if the status output already lists it as a cause. */
 function adviseOnError({ code, message, help }: ReportedFinding, isAlreadyShownAsCause: boolean): Advice {
   const next = [formatCommand({ verb: 'explain', subject: code })]
   if (isAlreadyShownAsCause) return { say: help ?? `read what ${code} means`, next }
@@ -306,7 +313,7 @@ function listCommandsOfRepair(
       if (verb === 'converge' && (edit || mayStepsBeEdited || hasUndecidedValue))
         return [{ verb: 'repair', file }]
       const flags = { without, prune: repair.verb === 'apply' && repair.prune }
-      // A stopped cluster cannot show its plan yet.
+      // No full plan can be shown until the stopped cluster has been started, so do not suggest `runbook plan` first.
       const verbs = isAsleep ? ['apply'] : ['plan', 'apply']
       return verbs.map(verb => ({ verb, file, flags }))
     }

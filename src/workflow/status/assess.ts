@@ -8,7 +8,9 @@ import { describeMachines, toReportedFinding } from './machines.ts'
 import { readRunState } from './unfinishedRun.ts'
 import { isRegistryYetToBeInstalled } from '../../diagnosis/registry.ts'
 
-/** The assessment of one observation of the cluster. `status` reports it, and `repair` derives its stages from it. */
+/**
+ * The cluster's health and the advice for it. `runbook status` prints this, and `runbook repair` chooses its next action from it.
+ */
 export type ClusterAssessment = MachineReport &
   Pick<StatusReport, 'verdict' | 'services' | 'data' | 'advice' | 'run' | 'recipes' | 'refusals'>
 
@@ -16,8 +18,8 @@ export interface AssessOptions {
   /** The id of the calling run. It is about to unlock its hosts, so its locks are ignored. */
   readonly ownRun?: string
   /**
-   * True if a repair has just closed a run that may have left a healthy member out of service,
-   * such as drained in a load balancer.
+   * True if `runbook repair` has just ended an interrupted run.
+   * That run may have left a healthy member out of service, for example drained from a load balancer.
    */
   readonly mayHaveLeftovers?: boolean
 }
@@ -47,7 +49,8 @@ export async function assessCluster(
   // An overdue backup does not make the members unhealthy.
   const ofMembers = { ...machines, rows: machines.rows.filter(({ item }) => item !== 'backup') }
   const isHealthy = isServed && getMachineState(ofMembers) === 'ok'
-  // Registry members that have all lost their disks look uninstalled too, but their marker files are still in the storage.
+  // A registry whose hosts have all lost their disks looks as if it had never been installed.
+  // The difference is that the marker files of its members are still in the shared storage.
   const isNothingInstalled =
     machineState === 'absent' && isRegistryYetToBeInstalled(diagnosis.groups.registry)
   const adviceContext = { ...context, isServed, isHealthy, isNothingInstalled, ...options }
@@ -58,7 +61,10 @@ export async function assessCluster(
   return { ...machines, ...runOrClusterAdvice, verdict, services, data }
 }
 
-/** Advises on the run that holds the hosts, or else on the cluster. While a run holds them, no other change is accepted. */
+/**
+ * If a run has locked the hosts, returns advice on that run, since no other change is possible until it ends.
+ * Otherwise returns advice on the cluster.
+ */
 async function adviseOnRunOrCluster(
   context: AdviceContext,
   machines: MachineReport,

@@ -23,7 +23,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 
 type Answers = Pick<Observation, 'facts' | 'unreachable'>
 
-/** Opens the store for reading the records of restores. Skips S3, where that would cost one request per backup. */
+/** Opens the backup store, to look up when a backup was last restored. Skips S3, where that would cost one request per backup. */
 function openStoreIfAtHand(
   { topology, folder }: ValidPlaybook,
   { unreachable }: Answers,
@@ -46,9 +46,9 @@ export async function findLastRestore(playbook: ValidPlaybook, answers: Answers,
 }
 
 export interface StoreCheck {
-  /** The facts, with the hosts' records corrected by what the store has. */
+  /** The facts read from the hosts, updated to mark each backup that turned out to be missing or damaged in the backup store. */
   readonly facts: Facts
-  /** The reason why the store could not confirm the newest backup. */
+  /** If the newest backup could not be checked in the backup store, the reason why. */
   readonly unseen?: string
   readonly risk?: Finding
 }

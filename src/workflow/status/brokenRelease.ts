@@ -15,7 +15,9 @@ import type { StatusContext } from './observeCluster.ts'
 /** Time after a release during which a crash is blamed on the release. */
 const RECENT_RELEASE_MS = 3_600_000
 
-/** Advises rolling back a broken release, if `apply` would only try the same release again. */
+/**
+ * If a deployment has broken a stack, advises rolling it back, because `runbook apply` would just deploy the same version again.
+ */
 export function adviseRollbackOfRelease(context: StatusContext): Advice | undefined {
   const { playbook, observation, io } = context
   const { topology, file } = playbook
@@ -41,8 +43,8 @@ export function adviseRollbackOfRelease(context: StatusContext): Advice | undefi
 }
 
 /**
- * Returns the id of the last run if its release failed, unless an edit of the playbook may have fixed that.
- * A run with `--set` always counts, since the playbook lacks its values.
+ * Returns the id of the last run if it failed to deploy a stack. Returns undefined if the playbook has changed since, because the
+ * edit may have fixed the problem. That exception does not apply to a run with `--set`, whose values are not in the playbook.
  */
 function findFailedRunToRollBack({ playbook, io }: StatusContext): string | undefined {
   try {

@@ -32,7 +32,8 @@ export async function findCauses(
   const { playbook, facts, connection, unreachable } = context
   const { topology } = playbook
   const productProblems = listProblems(topology, facts, context.diagnosis.groups)
-  // Expiring certificates and full disks are independent of a host's other problems, so they are listed separately.
+  // Below, only the first problem of each host is shown. Expiring certificates and full disks are unrelated to a host's other
+  // problems, so they are listed separately and always shown.
   const ending = machines.rows.filter(({ state, endsAt, source }) => state !== 'ok' && endsAt && !source)
   const hasEnded = ({ endsAt = '' }: StatusRow): boolean => Date.parse(endsAt) < Date.parse(machines.at)
   const { closedNodes } = context.diagnosis
@@ -47,7 +48,7 @@ export async function findCauses(
     ...groupBy(shownProblems, ({ host, text }) => host ?? text).map(([first]) => first),
     ...(await listDiskProblems(context.diagnosis, connection)),
     ...ending.filter(row => !hasEnded(row)).map(rowToProblem),
-    // A drain that blocks no replica explains nothing else, so it comes last.
+    // A drained or paused swarm node that blocks no replica is not the cause of any other problem, so list it last.
     ...closedNodes
       .filter(({ host }) => !shownProblems.some(problem => problem.host === host))
       .map(node => ({ host: node.host, text: describeClosedNode(node) })),
@@ -71,8 +72,8 @@ export async function findCauses(
 }
 
 /**
- * Chooses the problems to show.
- * Most errors only repeat a problem, so an error is shown only if it is about lost data, or the advice refers to it.
+ * Chooses the problems that `runbook status` lists as causes. Most errors just repeat a problem that is already listed, so an
+ * error is normally included only if it is about lost data or the advice refers to it.
  */
 function chooseProblems(
   context: StatusContext,

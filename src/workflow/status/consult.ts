@@ -25,7 +25,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
           if (state.is === 'resumable' || state.is === 'waiting') return undefined
         }
         const report = await reportStatus(context, { ownRun: run.at.id })
-        // Advice that leads back to the same plan is not shown, since that plan would only fail again.
+        // Omit advice that starts with `runbook plan`: it would lead to the same plan that has just failed.
         if (report.next.length === 0 || report.advice.some(({ showsPlan }) => showsPlan)) return undefined
         const command = formatCommand({ verb: 'status', file })
         return renderShortStatus(report, { command, mayWatch: io.interactive }, io.errStyle.columns)

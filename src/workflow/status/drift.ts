@@ -7,8 +7,8 @@ import { checkHolds, isObject } from '../../plan/check.ts'
 import { isPartOfProcedure } from '../../plan/only.ts'
 
 /**
- * Lists the steps in which the hosts differ from the playbook.
- * Omits steps that run every time, that run only because another does, or whose change a later step reverts.
+ * Lists the steps that are pending because the hosts differ from the playbook. Omits steps that run on every apply, steps that
+ * are merely triggered by another step, and steps whose change a later step reverts.
  */
 export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>): StatusReport['drift'] {
   const stepsById = new Map(plan.steps.map(step => [step.id, step]))
@@ -48,7 +48,8 @@ function identifyTarget({ kind, host, goal: [check] }: Step): string {
 }
 
 /**
- * Lists the steps that change something which a later step changes again. They are not drift if the hosts have the final state.
+ * A playbook may change the same thing twice, for example stop a service and later start it. Lists all steps of such a series if
+ * the host already matches the last step, because the earlier steps then do not indicate drift.
  */
 function listTemporaryEdits(steps: readonly Step[], facts: Facts): ReadonlySet<string> {
   const targeted = steps.filter(step => identifyTarget(step) !== '')

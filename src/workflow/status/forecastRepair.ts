@@ -23,18 +23,20 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import { lookOnConnection } from '../observe/look.ts'
 import { listDrift } from './drift.ts'
 
-/** The outcome of planning a command. The command is worth advising if it has work to do and no errors. */
+/** The result of planning a repair command without running it. The command is worth recommending if it has work and no errors. */
 export interface RepairForecast {
   readonly errors: readonly Finding[]
   readonly hasWork: boolean
-  /** True if a due step removes a member from the swarm, from DTR or from a declared service. */
+  /** True if a pending step removes a member from the swarm, from DTR, or from a service under the playbook's `services:`. */
   readonly removesMember?: boolean
 }
 
 const WORTH_ADVISING: RepairForecast = { errors: [], hasWork: true }
 export const NOT_WORTH_ADVISING: RepairForecast = { errors: [], hasWork: false }
 
-/** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. */
+/**
+ * Plans a repair exactly as its command would, so that we never recommend a command that is then refused or has nothing to do.
+ */
 export async function forecastRepair(repair: Repair, context: StatusContext): Promise<RepairForecast> {
   const { playbook, observation, losses, record, connection, io } = context
   const { silent, isEditEntangled } = context.diagnosis
@@ -54,12 +56,12 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
   const version = {
     ...playbook,
     ...(repair.verb === 'apply' && repair.prune && { topology: { ...topology, prune: repair.prune } }),
-    // A restore and a backup work out for themselves which unreachable hosts they can skip.
+    // Restores and backups decide for themselves which unreachable hosts they can skip, so pass them no hosts to exclude.
     without: command.optionalHosts ? silent : [],
   }
   const planned = await planFor(command, lookOnConnection(version, connection, io, observation))
   const { plan, facts, findings } = planned.hosts.observation
-  // The recipe's own queries may show that it does not fit.
+  // Planning has read more from the hosts, so check again whether the recovery procedure applies.
   if (recipe && !doesRecipeFit(recipe, { topology, facts, lost: silent })) return NOT_WORTH_ADVISING
   // A backup would cost the degraded swarm its quorum, so the missing manager must be repaired first.
   const costsQuorum =
@@ -74,7 +76,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
   return { errors, hasWork: listStepsThatMayRun(plan, facts).length > 0 }
 }
 
-/** Returns the command that carries a repair out, or undefined if the repair has no plan. */
+/** Returns the command whose plan performs a repair. Returns undefined for kinds of repair that have no plan. */
 export function buildCommandOfRepair(
   repair: Repair,
   playbook: ValidPlaybook,
@@ -98,13 +100,13 @@ function needsUnreachableHost({ plan, refs: queries, unreachable }: Observation)
   return queries.some(({ host }) => unreachable.has(host) && !plan.without?.hosts.includes(host))
 }
 
-/** Judges a plan by its drift alone, since its other steps run every time. */
+/** Decides whether an `apply` plan has real work. Only differences from the playbook count, not steps that run every time. */
 function assessDrift(planned: Observation, isAnyHostSilent: boolean): RepairForecast {
-  // A step whose goal could not be read counts as pending, unless an unreachable host may be the reason.
+  // If it is unknown whether a step is already done, count it as pending, unless an unreachable host may be the reason.
   const drift = listDrift(planned).filter(({ will }) => will === 'run' || !isAnyHostSilent)
   const dueSteps = planned.plan.steps.filter(({ id }) => drift.some(({ step }) => step === id))
-  // Two kinds of steps repair nothing: saving a member's cluster id, which needs a healthy member,
-  // and waiting for the tasks of an unreachable host.
+  // Two kinds of steps do not count as repair work: saving a member's cluster id, which works only once the member is healthy,
+  // and waiting for tasks while a host is unreachable.
   const isWork = (step: Step) => step.kind !== 'service.note' && !(isAnyHostSilent && isWaitOnlyStep(step))
   const hasWork = dueSteps.some(isWork)
   const onlyAwaitsTasks = hasWork && dueSteps.every(({ kind }) => kind === 'stack.wait')

@@ -20,14 +20,16 @@ export function toReportedFinding({ code, severity, message, help, host }: Findi
   return { code, severity, message, ...(help !== undefined && { help }), ...(host !== undefined && { host }) }
 }
 
-/** The status rows that compare the hosts with a playbook key that the hosts' record does not store. */
+/**
+ * The hosts do not store the last applied value of these playbook keys. Maps each key to the status row that checks its value.
+ */
 const ROW_OF_KEY: { readonly [key: string]: string } = {
   storage: 'storage',
   'ucp.sans': 'UCP certificate',
   'ucp.license': 'UCP licence',
 }
 
-/** Describes the products host by host, as `status --verbose` shows them. */
+/** Reports the state of Docker, UCP, DTR and the other components on each host, as shown by `runbook status --verbose`. */
 export function describeMachines(context: StatusContext): MachineReport {
   const { playbook, observation, facts, unreachable } = context
   const { topology, file } = playbook
@@ -35,7 +37,8 @@ export function describeMachines(context: StatusContext): MachineReport {
   const { groups } = context.diagnosis
   const health = listProductHealth(topology, facts, groups)
   const support = reportSupportDates(topology, health, nowMs)
-  // Hosts are not unhealthy for lacking an unapplied edit, and errors that would only refuse that edit become warnings.
+  // Some playbook keys may have been edited but not applied yet. A host is not unhealthy for lacking such an edit, so show the
+  // status rows for those keys as ok. Errors that would merely block the edit become warnings.
   const unmetKeys = playbook.baseline?.unavoidableEditKeys ?? []
   const report: MachineReport = {
     name: topology.name,
@@ -88,7 +91,7 @@ export function listFindingsOfProducts({ playbook: { topology }, facts }: Status
   )
 }
 
-/** Names the machines that serve, although the playbook does not have them. */
+/** Describes the machines that are still running cluster services although they are no longer in the playbook. */
 export function describeFormerMachines({ diagnosis: { successions = [], returned = [] } }: StatusContext) {
   return [
     ...returned.map(({ label, units }) => ({
@@ -101,7 +104,10 @@ export function describeFormerMachines({ diagnosis: { successions = [], returned
   ]
 }
 
-/** Adds the findings about missing data. Lost images also degrade the registry, which the products alone would call healthy. */
+/**
+ * Adds the errors about lost data to the report.
+ * If images are lost, also marks the registry as degraded, since its own health checks would still pass.
+ */
 function addLossesToReport(report: MachineReport, losses: readonly DataLossReport[]): MachineReport {
   const lossFindings = losses.map(({ finding }) => toReportedFinding(finding))
   const findings = withLossFindingsFirst(report.findings, lossFindings)

@@ -43,13 +43,16 @@ import { listDrift } from './drift.ts'
 import { isLoginRefused } from '../../hosts/session.ts'
 import { isImageSampleMisleading } from '../../diagnosis/failingMembers.ts'
 
-/** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
+/** The cluster's state as read from the hosts, its diagnosis, and the still open connection for making further plans. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
-  /** The baseline playbook, against which the cluster is judged. */
+  /** The configuration that the cluster is compared with: normally the playbook as last applied, without pending edits. */
   readonly playbook: ValidPlaybook
-  /** The steps that `apply` would run for the playbook as it is written. */
+  /** The steps that `runbook apply` would run for the current playbook file, including any pending edits. */
   readonly drift: StatusReport['drift']
-  /** The plan of `apply` toward the baseline. Its facts lack those that only `status` reads. */
+  /**
+   * The `runbook apply` plan for `playbook`, with the host state that it was made from.
+   * This excludes the extra facts that `runbook status` reads for its health checks.
+   */
   readonly observation: Observation
   readonly losses: readonly DataLossReport[]
   /** The warnings about the queries that the hosts have left unanswered. */
@@ -83,7 +86,7 @@ export async function inspectCluster<T>(
   return await observeCluster(playbook, hosts.observation, hosts, io).then(use)
 }
 
-/** Plans `apply` on an open connection, and repeats all queries. */
+/** Queries the hosts again over an open connection, and plans `runbook apply` from the fresh results. */
 export async function observeAgain(
   playbook: ValidPlaybook,
   connection: Connection,
@@ -96,7 +99,10 @@ export async function observeAgain(
   return guardPlan(observed, playbook, 'apply', connection, io)
 }
 
-/** Chooses the baseline, reads what is needed to judge clients and data, and diagnoses the cluster. Nothing else builds a diagnosis. */
+/**
+ * Diagnoses the cluster against its last applied configuration, after checking whether clients are served and data is intact.
+ * All commands that need a diagnosis get it from here.
+ */
 export async function observeCluster(
   written: ValidPlaybook,
   asWritten: Observation,
@@ -106,8 +112,8 @@ export async function observeCluster(
   const baseline = await chooseBaseline(written, asWritten, connection, io)
   const ofBaseline =
     baseline.topology === written.topology ? asWritten : await observeAgain(baseline, connection, io)
-  // If the backup fits the playbook but not the baseline, use the playbook, as `restore` does.
-  // That happens when the only record left is a former manager's.
+  // The backup of a lost cluster may match the playbook file but not the last applied configuration. That happens when the only
+  // stored copy of that configuration is on a former manager. Use the playbook file then, as `runbook restore` does.
   const fitsOnlyPlaybook =
     isClusterLostWithWayBack(ofBaseline, 'explain') && isClusterLostWithWayBack(asWritten, 'set')
   const [playbook, observation] = fitsOnlyPlaybook ? [written, asWritten] : [baseline, ofBaseline]
@@ -130,7 +136,8 @@ export async function observeCluster(
   const restorable = findLossToRepairFirst(losses)
   const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()
   const isInstalling = record?.begun !== undefined && !record.applied
-  // If an edit has dropped registry members, only the baseline's plan asks them which secret they use.
+  // Check whether a pending edit, such as a new registry secret, keeps new registry hosts from joining. Use the plan for the last
+  // applied configuration, because the edited playbook's plan does not query hosts that the edit has dropped.
   const hasClash =
     observation !== asWritten && listEditsThatBlockNewRegistryHosts(topology, observation.facts).length > 0
   const disks = listDisks(playbook, facts, io)
@@ -155,8 +162,8 @@ export async function observeCluster(
     },
   )
   const drift = listDrift(asWritten)
-  // Ignore unanswered queries of custom steps, which only show drift, and those about a copy's network isolation,
-  // which change no verdict.
+  // Warn about queries that got no answer, except for two kinds that cannot affect the cluster's health: the queries of
+  // user-defined steps, which just detect drift, and the check whether a restored copy is isolated from the original cluster.
   const unchecked = warnOfUnansweredQueries(
     observed.unanswered.filter(({ fact }) => !fact.startsWith('step.') && fact !== cutOffFact.name),
   )
@@ -177,7 +184,10 @@ export async function observeCluster(
   }
 }
 
-/** True if the cluster is lost, and the advice is a backup to restore ('set') or a manual task ('explain'). */
+/**
+ * True if the whole cluster is lost and the advised way back is of the given kind: 'set' means restoring a backup, and 'explain'
+ * means manual work.
+ */
 function isClusterLostWithWayBack({ losses = [] }: Observation, kind: 'set' | 'explain'): boolean {
   return losses.some(({ data }) => data.is === 'lost' && data.part === 'cluster' && kind in data.wayBack)
 }

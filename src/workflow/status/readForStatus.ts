@@ -6,8 +6,8 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import type { HostsRead } from '../observe/readHosts.ts'
 
 /**
- * Reads the hosts with the stack settings that `status` uses. Values that a pipeline has released do not count as drift, and a
- * stack whose secrets are missing on this machine is read without them.
+ * Reads the hosts for `runbook status`, with two special rules for stacks. Variable values that a CI pipeline has deployed do not
+ * count as drift. A stack whose secrets are unavailable on this machine is checked without its secrets.
  */
 export async function readForStatus(
   loadedPlaybook: ValidPlaybook,

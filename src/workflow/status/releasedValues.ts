@@ -2,14 +2,17 @@ import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
 import { listUndecidedVariables } from '../../procedures/apply/stacks/preservedValues.ts'
 import type { StatusContext } from './observeCluster.ts'
 
-/** True if `apply` would refuse to choose between a released value and the playbook's. `status` plans with the released one. */
+/**
+ * True if a stack variable was overridden at deployment, and it is unclear whether that value or the playbook's value is newer.
+ * `runbook apply` then makes the user choose, whereas `runbook status` assumes the deployed value.
+ */
 export function hasUndecidedValues({ playbook, observation }: StatusContext): boolean {
   return observeStacks(playbook.topology, observation.facts).some(
     ({ written, releases }) => listUndecidedVariables(written, releases).length > 0,
   )
 }
 
-/** True if a stack has variables, and no manager can report which values were released. */
+/** True if a stack has variables, and no swarm manager can report which values it was deployed with. */
 export function areReleasedValuesUnknown({ playbook, observation }: StatusContext): boolean {
   return observeStacks(playbook.topology, observation.facts).some(
     ({ written, releases }) => !releases && Object.keys(written.variables).length > 0,

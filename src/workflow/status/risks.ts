@@ -1,4 +1,7 @@
-/** Adds the risks to a report. They are not part of the assessment, so a repair neither waits for them nor tries to fix them. */
+/**
+ * Adds risks, such as an unreadable backup store, to the status report.
+ * They are kept out of the health assessment, so `runbook repair` neither waits for them to clear nor tries to fix them.
+ */
 import { formatCommand, insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import { listRisks, means } from '../../findings/finding.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -27,11 +30,12 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
     problem: sanitizeOutput(`${message} (${code})`),
     hosts: [],
   }))
-  // If a fault has no advice, the screen ends with a sentence that says so. Advice on risks must not replace it.
+  // If the cluster has a fault for which there is no advice, the output ends by saying so.
+  // Adding advice on risks would hide that message, so add none.
   const isFaultUnadvised = verdict !== 'ok' && advice.length === 0
   const position = advice.findIndex(one => verdict === 'ok' || shouldFollowEdit(one))
   const hasRefusal = findings.some(({ severity, isRisk }) => severity === 'error' && !isRisk)
-  // Until the hosts are repaired, `apply` may be refused because of a member that `status` counts as lost.
+  // While a host is unreachable or needs repair, `runbook apply` may be refused, so do not offer it as the fix for a risk.
   const needsRepairFirst = Object.keys(report.unreachable).length > 0 || advice.some(one => one.isRepair)
   const riskAdvice = adviseOnRisks(risks, playbook.file, hasRefusal || needsRepairFirst)
   return {
@@ -48,7 +52,8 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
 }
 
 /**
- * True for advice that should come after fixing the risks: a risk refuses `plan` and `apply`, and may make the next backup worse.
+ * True if this advice should be listed after the advice on risks.
+ * An open risk blocks `runbook plan` and `runbook apply`, and may make the next backup worse.
  */
 function shouldFollowEdit({ next }: Advice): boolean {
   return next.some(command => /^runbook (plan|apply|backup create)\b/.test(command))

@@ -58,7 +58,7 @@ export async function listDiskProblems(
   { lowDisks = [], fullDisks }: Diagnosis,
   connection: Connection,
 ): Promise<readonly Problem[]> {
-  // A full Docker disk is already reported among the products' problems.
+  // Skip a completely full Docker disk, because Docker's own health check already reports it.
   const disks = lowDisks.filter(({ of, host = '' }) => of !== 'engine' || !fullDisks.includes(host))
   const problems = disks.map(disk => ({ ...(disk.host && { host: disk.host }), text: describeLowDisk(disk) }))
   const { host, path = '' } = lowDisks[0] ?? {}

@@ -36,7 +36,10 @@ export function statusExitCode({ state, unreachable }: StatusReport): number {
   return Object.keys(unreachable).length > 0 ? exits.unreachable : exits.unsteady
 }
 
-/** Reports whether clients are served and their data is intact, why not, and what to do. An unapplied edit is only mentioned. */
+/**
+ * Builds the report of `runbook status`: whether clients are served and data is intact, the causes of any problem, and what to
+ * do. Unapplied playbook edits are mentioned, but do not count as a problem.
+ */
 export async function reportStatus(
   context: StatusContext,
   { overdue, ...options }: AssessOptions & { readonly overdue?: readonly OverdueDrill[] } = {},
@@ -90,8 +93,8 @@ export async function reportAssessment(
 }
 
 /**
- * Lists the drift that the unapplied edit does not cause.
- * That is the drift from the baseline, if the baseline has no part of the edit.
+ * While the playbook has unapplied edits, lists the differences on the hosts that those edits do not explain. It compares the
+ * hosts with the last applied configuration, which works only if that configuration contains no part of the edits.
  */
 function reportDriftNotCausedByPlaybookEdit({ playbook, observation }: StatusContext) {
   if (!canTellDriftFromEdit(playbook)) return {}

@@ -42,21 +42,19 @@ interface RunContext extends StoppedRunContext {
   readonly adviseWithoutRun: () => Promise<readonly Advice[]>
 }
 
-/**
- * The run that locks the hosts. While it does, every other command that changes them is refused, even if `advice` has no command.
- */
+/** A run that still has the hosts locked. Until it ends, all other changes are refused, even if `advice` suggests no command. */
 interface UnfinishedRun {
   readonly advice: readonly Advice[]
   readonly report: NonNullable<StatusReport['run']>
 }
 
-/** Judges the run that locks the hosts, if there is one. Asks the hosts nothing unless that run was interrupted. */
+/** If a run has the hosts locked, returns its state and advice on it. The hosts are queried only if that run was interrupted. */
 export async function readRunState(context: RunContext, io: Io): Promise<UnfinishedRun | undefined> {
   const leases = listLeasesInSnapshot(context.observation.before).filter(
     ({ state, holder }) =>
       (state === 'held' || state === 'interrupted') && !isIdOfExecCommand(holder?.run ?? ''),
   )
-  // The newest run comes first, because an older one cannot lock its hosts before that one has ended.
+  // If several runs hold locks, report the newest first. An older run cannot lock its hosts again until the newest has ended.
   const [newest] = leases.toSorted((a, b) => (b.holder?.run ?? '').localeCompare(a.holder?.run ?? '', 'en'))
   const lease = leases.find(isHeldByLiveRun) ?? newest
   if (!lease?.holder) return undefined
@@ -118,13 +116,18 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
 
 interface Judged {
   readonly state: RunState
-  /** True if `repair` closes the run, even if a person could finish it. Undefined if there is no journal to go by. */
+  /**
+   * True if `runbook repair` may end this run even though it could still be resumed.
+   * Undefined if the run's journal is unavailable.
+   */
   readonly mayBeClosed?: boolean
-  /** True for a run that waits for a host, and that a repair will replace when that host is back. */
+  /** True if the run is waiting for an unreachable host, and should then be replaced by `runbook repair` instead of resumed. */
   readonly isOldPlanUnwanted?: boolean
 }
 
-/** The commands whose remaining work a repair plans afresh from the cluster's current state. */
+/**
+ * Interrupted runs of these commands are not resumed. `runbook repair` makes a new plan from the cluster's current state instead.
+ */
 const REPAIR_VERBS = ['converge', 'recover', 'fetch', 'restore']
 const MAINTENANCE_VERBS = ['backup', 'collect']
 
@@ -157,10 +160,13 @@ async function isRecoveryDue({ isLost, adviseWithoutRun }: RunContext): Promise<
   return isLost && (await adviseWithoutRun()).some(({ repair }) => repair?.verb === 'recover')
 }
 
-/** True if resuming an `apply` would do more than a repair, on a cluster with damage that the run did not cause. */
+/**
+ * True if resuming a `runbook apply` would roll out changes, such as a playbook edit, onto a cluster that has unrelated damage.
+ */
 function wouldCarryEditIntoDamage(run: StoredRun, state: RunState, context: RunContext): boolean {
   const { diagnosis, playbook, observation, isHealthy } = context
-  // `apply` would set up a replacement host without knowing about the dead machine that it replaces.
+  // Resuming differs from repairing if the playbook was edited, or if a dead machine was replaced: `runbook apply` would set up
+  // the new host without knowing about the machine that it replaces.
   const differsFromRepair = diagnosis.edit ?? (diagnosis.mayStepsBeEdited || takeInSuccessors.when(diagnosis))
   if (isHealthy || !differsFromRepair) return false
   const { steps } = replayJournal(run)
@@ -173,15 +179,16 @@ function wouldCarryEditIntoDamage(run: StoredRun, state: RunState, context: RunC
 
 async function canRepairWithoutEdit(state: RunState, context: RunContext): Promise<boolean> {
   if (context.diagnosis.isStorageAway) return true
-  // DTR trusts only one CA, so no repair works while only some managers have the new CA.
+  // DTR trusts only one CA. If a change of UCP's certificates has reached just some of the managers, no repair can work until
+  // that change is finished.
   if (context.playbook.baseline?.unavoidableEditKeys?.includes('ucp.certificates')) return false
   const stages = (await context.adviseWithoutRun()).filter(({ isRepair }) => isRepair)
   return stages.some(({ givesUp }) => state.is !== 'waiting' || !givesUp)
 }
 
 /**
- * Advises resuming the playbook's last `apply` if the user stopped it with work left.
- * Such a run has unlocked its hosts, so only its run folder shows it.
+ * Advises resuming the playbook's last `runbook apply` if the user stopped it before it finished.
+ * Such a run has released its host locks, so it can be found only in the local runs folder.
  */
 export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Promise<Advice | undefined> {
   try {
@@ -260,7 +267,8 @@ async function judgeRunFromHost(host: string, context: RunContext, io: Io): Prom
   if (!(fetched instanceof CommandError))
     return await judgeRunThatHoldsHosts(loadRun(folder.path, fetched.id), context, io)
   const silentHosts = [...context.observation.unreachable.keys()]
-  // A host that does not answer may have the only copy, but a recovery cannot wait for it.
+  // The run's journal was not found, but an unreachable host may have it.
+  // Normally we would wait for that host, but not if the cluster is down and needs a recovery.
   const mustGoOn = silentHosts.length > 0 && (await isRecoveryDue(context))
   return { state: judgeRun({ withoutCopy: fetched.message, silentHosts: mustGoOn ? [] : silentHosts }) }
 }

@@ -14,8 +14,8 @@ import { nameVolumeData } from '../../products/volumes/declared.ts'
 import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 
 /**
- * Advises on volumes that a reinstalled swarm has not restored, although a backup of the previous swarm has them.
- * Applies only until the new swarm's first backup.
+ * After a swarm is reinstalled, its volumes start out empty. If a backup of the previous swarm has data for such a volume, this
+ * returns advice on restoring it. The advice stops once the new swarm has its first backup.
  */
 export async function adviseOnUnrestoredVolumes(
   playbook: ValidPlaybook,

@@ -20,7 +20,10 @@ export async function readVerdictAfterRun(run: StartedRun, io: Io): Promise<stri
 
 type LoadPlaybook = (quiet: Io) => Promise<ValidPlaybook | undefined>
 
-/** Like `readVerdictAfterRun`, for any playbook. @param ownRun a run whose locks are ignored */
+/**
+ * Returns the first line of `runbook status` for a playbook, or undefined after an error, a timeout or Ctrl-C.
+ * @param ownRun the id of the calling run, whose host locks are ignored
+ */
 export async function readVerdictInTime(
   load: LoadPlaybook,
   io: Io,
