@@ -40,7 +40,7 @@ function addMember(members: Members, [name, ...rest]: readonly string[]): void {
 
 const UNKNOWN_OUTPUT = 'runbook-unknown-output'
 
-/** A loop has no items if its list comes from a command that simulated hosts cannot run. */
+/** A loop may get its items from a command that simulated hosts cannot run. This simulates such a loop as having no items. */
 export function simulateUnknownLists(
   steps: readonly Step[],
   isKnown: (host: string, argv: readonly string[]) => boolean,
