@@ -129,7 +129,10 @@ const convertGroup: ModuleConverter = args => {
  */
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
-/** Steps know only the file of keys in the home folder. A `path` gets a step that stops the run if it names another file. */
+/**
+ * runbook's `user` step always manages ~/.ssh/authorized_keys. For an `authorized_key` task with a `path`, this creates an extra
+ * step that stops the run if the path is any other file.
+ */
 function createStepAssertingKeysAreInHome(user: string, keysPath: string, task: TaskContext): ConvertedStep {
   if (!task.scope.listTextsOf(keysPath).every(text => text.endsWith('/.ssh/authorized_keys')))
     throw new UnsupportedError("a 'path' of keys outside of the home folder")

@@ -30,7 +30,8 @@ const convertAssert: ModuleConverter = (args, { scope }) => {
 
 const convertFail: ModuleConverter = (args, { cleansUp }) => {
   const message = readFailureMessageAsCel(args, 'the playbook fails here on purpose')
-  // A cleanup may never run, so it fails in the run and does not refuse the plan.
+  // A `fail` task normally makes planning fail. But a `rescue` or `always` section may never run, so there the task becomes a
+  // command that fails during the run.
   return cleansUp
     ? { command: { argv: ['false', `\${{ ${message} }}`] } }
     : createStepRefusingPlanIf('true', message)

@@ -72,8 +72,9 @@ const createCommandConverter =
   }
 
 /**
- * Returns the words after `sh -c`. An earlier step's output would run as code inside a script, so it becomes an argument if it
- * is a word of its own there. runbook refuses it anywhere else.
+ * Returns the arguments for `sh -c`. If the output of an earlier step were pasted into the script, the shell would run it as
+ * code. So where the output is a whole word of the script, it is passed as a positional parameter such as "$1" instead.
+ * runbook rejects the output in any other position.
  */
 function withResultsAsArguments(script: string, { scope }: TaskContext): readonly string[] {
   const results: string[] = []
@@ -89,7 +90,10 @@ function withResultsAsArguments(script: string, { scope }: TaskContext): readonl
   return [withParameters, 'sh', ...results]
 }
 
-/** Under `shell`, a script stops at its first error, and facts are quoted. Ansible does neither, and nor does `argv`. */
+/**
+ * True if the script can be written with runbook's `shell` key without changing its behaviour. With that key, runbook stops the
+ * script at the first error and shell-quotes the values of facts. Ansible does neither, so other scripts use `argv: [sh, -c, …]`.
+ */
 function meansTheSameUnderShell(script: string, { scope }: TaskContext): boolean {
   const withoutExpressions = script.replaceAll(/\$\{\{.*?\}\}/g, '')
   return (
@@ -105,7 +109,10 @@ function appendNewlineUnlessEmpty(stdin: string, { scope }: TaskContext): string
   return `\${{ ${cel} == "" ? "" : ${cel} + "\\n" }}`
 }
 
-/** Ansible reads a relative path from the folder under `chdir`. A variable is judged by its values in the inventory. */
+/**
+ * Makes the path of `creates` or `removes` absolute. Ansible resolves a relative path against the `chdir` folder.
+ * If the path starts with a variable, the variable's values in the inventory determine whether the path is relative.
+ */
 export function resolveCreatesOrRemovesPath(
   path: string,
   folder: string | undefined,
@@ -134,7 +141,10 @@ function readCommandArgv(line: string, args: ModuleArgs, task: TaskContext): rea
   return argv
 }
 
-/** Matches the ways to write text that Jinja leaves alone, as is usual for the `{{` of Docker's `--format`. */
+/**
+ * Matches text that is escaped from Jinja: `{{ '…' }}`, a `{% raw %}` block, or an `!unsafe` string.
+ * Playbooks commonly do this for the braces in Docker's `--format` option.
+ */
 const LITERAL_TEXT = new RegExp(
   String.raw`\{\{ *(?:'([^'\\]*)'|"([^"\\]*)") *\}\}|\{% *raw *%\}([^]*?)\{% *endraw *%\}|^${UNSAFE}([^]*)`,
   'g',
@@ -143,7 +153,8 @@ const LITERAL_TEXT = new RegExp(
 /** Splits an Ansible command line into arguments. A variable whose value has spaces becomes several arguments, as in Ansible. */
 function splitCommandLine(written: string, { scope }: TaskContext): readonly string[] {
   if (redactLiteralSecrets(written) !== written) throw new UnsupportedError(SECRET_NOT_COPIED)
-  // Text that Jinja only passes on is part of the line, with its quotes and blanks. Its braces are masked meanwhile.
+  // Unwrap the text that is escaped from Jinja, because its quotes and spaces affect how the line is split. Its braces are
+  // temporarily replaced by a control character, so that they are not mistaken for Jinja expressions.
   const line = written.replaceAll(LITERAL_TEXT, (_, ...texts: readonly (string | undefined)[]) =>
     texts.slice(0, 4).join('').replaceAll('{', '\u0003'),
   )

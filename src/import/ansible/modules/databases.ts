@@ -47,10 +47,13 @@ const POSTGRESQL_LOGIN = {
 const DEFINE_SQL_FUNCTION = `case $PGHOST in '' | localhost) export PGHOST="\${SOCKET:-$PGHOST}" ;; esac
 sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
 
-/** Matches the variables in a query, such as `:'owner'`. The function `sql` sets `name` itself. */
+/** Matches the psql variables in a query, such as `:'owner'`. Skips `:'name'`, which the shell function `sql` always sets. */
 const QUERY_PARAMETER = /(?<=:')(?!name')\w+/g
 
-/** The psql variable that ends each query, and its two values. */
+/**
+ * Each query ends in the psql variable `:run`. The check sets it to `;`, which prints the generated SQL statements.
+ * The actual change sets it to `\gexec`, which executes them.
+ */
 const END_OF_QUERY_VARIABLE = 'run'
 const PRINT_RESULT = ';'
 const EXECUTE_RESULT_AS_SQL = '\\gexec'
@@ -97,7 +100,10 @@ const SET_ROLE_FLAGS = `SELECT format('ALTER USER %I %s', rolname, flag) FROM pg
 WHERE rolname = :'name' AND flag <> ''
 AND (to_jsonb(pg_roles) ->> ('rol' || replace(replace(lower(regexp_replace(flag, '^NO', '')), 'superuser', 'super'), 'login', 'canlogin')))::bool IS DISTINCT FROM (flag !~ '^NO')`
 
-/** As in Ansible, only the last of several lists that '/' separates counts. */
+/**
+ * SQL that generates the missing GRANT statements. If `priv` has several lists separated by '/', only the last list is used, as
+ * in Ansible.
+ */
 const GRANT_ON_DATABASE = `SELECT format('GRANT %s ON DATABASE %I TO %I', privilege, datname, :'name')
 FROM pg_database, regexp_split_to_table(replace(upper(regexp_replace(:'priv', '.*/', '')), 'ALL', 'CREATE,CONNECT,TEMPORARY'), ' *, *') AS privilege
 WHERE datname = current_database() AND privilege <> '' AND NOT EXISTS (

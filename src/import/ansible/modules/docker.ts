@@ -25,7 +25,10 @@ function readOptions(args: ModuleArgs, texts: readonly string[], flags: readonly
   ]
 }
 
-/** Builds the converter of an object that is created if no object has its name. */
+/**
+ * Builds the converter for a module such as `docker_network` or `docker_volume`. The generated step creates the Docker object
+ * unless an object of that name already exists.
+ */
 const convertObject =
   (
     kind: string,
@@ -51,7 +54,7 @@ const convertSwarm: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present' })
   task.scope.warn('an existing swarm keeps its settings')
   const options = readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr'])
-  // The client prints the join token.
+  // Discard the output of `docker swarm init`, because it contains the secret join token.
   const initSilently = shellScript('docker swarm init "$@" >/dev/null', ...options)
   return checkedCommandAsUser(task, initSilently, ['docker', 'node', 'inspect', 'self'])
 }
@@ -83,7 +86,7 @@ const convertLogin: ModuleConverter = (args, task) => {
 const convertImage: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present', source: 'pull', force_source: false })
   const [name, tag] = [args.requireText('name'), args.text('tag')]
-  // A tag in `name` wins over `tag`, as in Ansible.
+  // As in Ansible, the `tag` argument is ignored if `name` already includes a tag or a digest.
   const hasTag = task.scope.mayMatch(name, /[:@][^/]*$/)
   const image = tag === undefined || hasTag ? name : `${name}:${tag}`
   return checkedCommandAsUser(task, ['docker', 'pull', image], ['docker', 'image', 'inspect', image])
@@ -113,7 +116,10 @@ const convertCompose: ModuleConverter = (args, task) => {
   return runEveryTime(argv, task)
 }
 
-/** Converts a list to one option for each item. A list from a variable stays an expression. */
+/**
+ * Repeats a command-line option for each item of a list argument, as in `--volume=a --volume=b`.
+ * If the list comes from a variable, the result is an expression that generates the options.
+ */
 function readRepeatedOption(args: ModuleArgs, option: string, ...keys: readonly string[]): readonly string[] {
   const items = args.list(...keys) ?? []
   return items.map(item => {
@@ -138,7 +144,9 @@ docker run --detach --name "$name" "$@"`
 
 const CONTAINER_RUNS = `[ "$(docker container inspect --format '{{.State.Running}} {{.Image}}' "$1")" = "true $(docker image inspect --format '{{.Id}}' "$2")" ]`
 
-/** Reads a map whose keys are written out. */
+/**
+ * Reads a module argument that is a map, such as `env`. Its values may contain expressions, but the map itself must be a literal.
+ */
 function readMap(args: ModuleArgs, key: string, { scope }: TaskContext): { [name: string]: string } {
   const given = args.take(key) ?? {}
   if (!isObject(given)) throw new UnsupportedError(`'${key}' that is given by an expression`)
@@ -151,7 +159,8 @@ const convertContainer: ModuleConverter = (args, task) => {
   const image = args.requireText('image')
   const restart = args.text('restart_policy')
   const env = readMap(args, 'env', task)
-  // Values reach the client in its environment, since they may be secrets. These would also change what the client does.
+  // The container's variables may be secrets, so they are passed through the environment of the `docker` command, not as
+  // arguments. Reject names such as DOCKER_HOST and PATH, which would also affect the `docker` command itself.
   const reservedName = Object.keys(env).find(key => /^(DOCKER_\w+|HOME|LC_ALL|LD_\w+|PATH)$/.test(key))
   if (reservedName !== undefined) throw new UnsupportedError(`'${reservedName}' under 'env'`)
   const networks = asList(args.take('networks')).map(network => {

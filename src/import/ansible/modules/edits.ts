@@ -62,7 +62,10 @@ function checkLinePattern(pattern: string | undefined, task: TaskContext): strin
   return requireRe2Pattern(pattern, task)
 }
 
-/** In `blockinfile`, 'BOF' under `insertafter` is a pattern like any other. */
+/**
+ * Converts `insertafter` and `insertbefore`. `insertafter: BOF` means the start of the file in `lineinfile`, but `blockinfile`
+ * treats it as an ordinary pattern.
+ */
 function readInsertPosition(
   args: ModuleArgs,
   task: TaskContext,

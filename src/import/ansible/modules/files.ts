@@ -139,7 +139,8 @@ function convertCopyWithinHost(
   const source = readAbsolutePathArgument(args, task, 'src')
   if (source.endsWith('/')) throw new UnsupportedError('a copy of a folder that is on the host')
   const path = resolveCopyDestination(destination, source, task)
-  // Like Ansible, replace a link at the destination instead of writing to its target.
+  // Like Ansible, replace a symlink at the destination instead of writing to its target. So a symlink never counts as a finished
+  // copy.
   const isCopied = shellScript('[ ! -L "$2" ] && cmp -s -- "$1" "$2"', source, path)
   const keepsExisting = args.flag('force') === false
   const attributes = readModeAndOwnership(args, task, 'preserve')

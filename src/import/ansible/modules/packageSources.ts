@@ -27,7 +27,7 @@ function stripCommentAndExtraBlanks(source: string, { scope }: TaskContext): str
   return `\${{ words(replaceMatches(${fromPlaybookValue(line).cel}, "#.*", "")).join(" ") }}`
 }
 
-/** Returns a pattern for the lines that hold a source, with any blanks and comment. */
+/** Returns a regular expression that matches the line of an apt source, allowing extra whitespace and a trailing comment. */
 function buildAptSourceLinePattern(source: string, prefix: string): string {
   const escaped = escapeRegexCharacters(source)
   const hasExpression = escaped.includes('${{')

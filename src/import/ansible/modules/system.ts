@@ -108,7 +108,7 @@ const convertCron: ModuleConverter = (args, task) => {
     throw new UnsupportedError("a '%' in the job, which ends the line there")
   const schedule = special === undefined ? fields.join(' ') : `@${special}`
   const line = editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim())
-  // In Ansible, a job goes on after an error.
+  // In Ansible, a cron job such as `a; b` continues after `a` fails. runbook would stop the job there, so add `set +e`.
   const command = task.scope.mayMatch(job, MAY_GO_ON_AFTER_ERROR) ? `set +e; ${line}` : line
   return { cron: { name, schedule, command, ...(user !== 'root' && { user }) } }
 }
