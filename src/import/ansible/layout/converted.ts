@@ -4,7 +4,10 @@ import type { CustomStep, Playbook } from '../../../playbook/generated/schema.ge
 import type { VariableMap } from '../samples.ts'
 import { STEP_LISTS } from '../task.ts'
 
-/** What the plays have become, without the inventory. All names are unique within it. */
+/**
+ * The steps, variables, facts and templates that were generated from one Ansible playbook. The inventory is not included.
+ * Names are unique across the whole playbook.
+ */
 export interface Converted {
   readonly steps: readonly CustomStep[]
   readonly vars: VariableMap

@@ -1,6 +1,7 @@
 /**
- * A conversion depends on its inventory. So a playbook is converted for each of them, and the results are compared.
- * If they differ only in values and in the hosts of steps, these go into the inventories, and one playbook serves all.
+ * The result of converting a playbook depends on the inventory, so a playbook is converted once per inventory.
+ * This file compares the results. If they differ only in variable values and in the hosts of steps, the differences move into the
+ * inventory files, and a single playbook serves all inventories.
  */
 import type { Json } from '../../../plan/step.ts'
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
@@ -14,10 +15,13 @@ export interface ConvertedForInventory extends Converted {
   readonly inventoryNames: ReadonlySet<string>
 }
 
-/** The variables that the playbooks add to the inventories, each with its value in every inventory. */
+/** Variables that the import adds to the generated inventories. Maps each name to a list with one value per inventory. */
 export type InventoryAdditions = Map<string, readonly (Json | undefined)[]>
 
-/** Adds a variable to the inventories, and returns its name. Playbooks share one that has the same values. */
+/**
+ * Adds a variable to the generated inventories and returns its name, which gets a number if `wanted` is taken.
+ * If another playbook has already added the variable with the same values, that variable is reused.
+ */
 function addVariable(
   additions: InventoryAdditions,
   wanted: string,
@@ -25,7 +29,7 @@ function addVariable(
 ): string {
   for (let i = 1; ; i++) {
     const name = i === 1 ? wanted : `${wanted}_${i}`
-    // What a value reads may have another meaning in another playbook.
+    // Never reuse a value that refers to other variables or facts, since those names may mean something else in another playbook.
     const isShared = areEqual([additions.get(name), values]) && listReferences(values).length === 0
     if (additions.has(name) && !isShared) continue
     additions.set(name, values)
@@ -36,7 +40,10 @@ function addVariable(
 const listDefinitions = (conversions: readonly Converted[], name: string): readonly Json[] =>
   conversions.map(({ vars }) => vars[name]).filter(value => value !== undefined)
 
-/** Moves the variables whose definitions differ into the inventories, unless they read facts or are defaults of the inventory's. */
+/**
+ * Moves each variable whose definition differs between inventories out of the playbook and into the inventory files.
+ * A variable stays in the playbook if it refers to facts, or if it is the default for a variable that an inventory sets.
+ */
 export function moveDifferingVariables(
   conversions: readonly ConvertedForInventory[],
   additions: InventoryAdditions,
@@ -60,8 +67,9 @@ export function moveDifferingVariables(
 }
 
 /**
- * Returns the one playbook, or else the name of the first thing that differs.
- * @param allHosts the hosts of each inventory
+ * Merges the per-inventory conversions of a playbook into a single playbook. If they cannot be merged, returns a description of
+ * the first difference, such as "the step 'Install nginx'".
+ * @param allHosts the host names of each inventory
  */
 export function unifyConversions(
   conversions: readonly Converted[],
@@ -87,7 +95,7 @@ export function unifyConversions(
   return { ...first, steps, vars: Object.assign({}, ...conversions.map(({ vars }) => vars)) as VariableMap }
 }
 
-/** Returns the `hosts` of the innermost group around a step that has any. */
+/** Returns the `hosts` list that a step inherits from the innermost enclosing group with such a list. */
 function findHostsOfGroup(steps: readonly CustomStep[], { name }: CustomStep): CustomStep['hosts'] {
   const isAround = (group: CustomStep): boolean => listAllSteps([group]).some(step => step.name === name)
   return listAllSteps(steps).findLast(group => group.hosts && isAround(group))?.hosts

@@ -1,4 +1,7 @@
-/** Lays converted playbooks out as Ansible has them: a file for each inventory, role and playbook. Pure. */
+/**
+ * Splits the converted playbooks into files the way an Ansible repository does, with one file per inventory, role and playbook.
+ * Nothing is written to disk here.
+ */
 import { getOwn } from '../../../plan/collections.ts'
 import type { Remark } from '../../../playbook/draft.ts'
 import type { CustomStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
@@ -20,7 +23,7 @@ import type { SopsFile } from '../vaultFiles.ts'
 /** One playbook, converted for one inventory. */
 export interface PlaybookConversion {
   readonly plays: ImportedPlays
-  /** The name of the inventory. Absent if its hosts are made up. They then stay in the playbook. */
+  /** The name of the inventory. Absent if the import generated example hosts, which are written into the playbook file itself. */
   readonly inventory: string | undefined
   readonly sopsFiles: readonly SopsFile[]
 }
@@ -29,28 +32,38 @@ export interface LaidOutFile {
   readonly kind: 'playbook' | 'inventory' | 'steps'
   readonly content: object
   readonly remarks: readonly Remark[]
-  /** The task from which each step was made, by the step's name. */
+  /** Maps each step name to the position of the Ansible task that the step came from. */
   readonly origins?: ReadonlyMap<string, SourceLocation>
-  /** For a playbook without hosts, the inventories that it is meant for. */
+  /** For a playbook that does not list its own hosts: the paths of the inventory files to run it with. */
   readonly inventories?: readonly string[]
 }
 
 export interface Layout {
-  /** By path, relative to the folder of the playbooks. */
+  /** The files to write, keyed by their paths relative to the folder of the generated playbooks. */
   readonly files: ReadonlyMap<string, LaidOutFile>
   readonly templates: ReadonlyMap<string, string>
 }
 
-/** Tells a playbook that was converted for one inventory whether it has got that one. */
+/**
+ * Name of a variable that holds the name of the inventory in use. A playbook that was converted for one specific inventory checks
+ * the variable, and refuses to run with any other inventory.
+ */
 const INVENTORY_NAME = 'imported_inventory'
 
-/** @param playbooks by the file to write, the conversions of a playbook, whose inventories are always in the same order */
+/**
+ * Splits converted playbooks into playbook, inventory and role files.
+ * @param playbooks maps each output file name to the playbook's conversions, one per inventory. Every list must have the
+ *   inventories in the same order.
+ */
 export function layOutRepository(playbooks: ReadonlyMap<string, readonly PlaybookConversion[]>): Layout {
   const [shared, additions] = [new SharedFiles(), new Map() as InventoryAdditions]
   const files = new Map<string, LaidOutFile>()
   const sources: ImportedPlays[] = []
   const inventories = new Map<string, { content: Playbook; remarks: Remark[]; index: number }>()
-  /** Playbooks in different folders may see different `group_vars`. */
+  /**
+   * Registers an inventory file and returns its path. Playbooks in different folders may see different `group_vars`, so one
+   * Ansible inventory can produce several files, which are then numbered.
+   */
   const addInventory = (
     name: string,
     content: Playbook,
@@ -173,9 +186,12 @@ function toSections({ vars, facts, steps }: Omit<Converted, 'templates'>): objec
 
 type Part = ReturnType<typeof separateInventory>
 
-/** Takes the inventory out of a conversion, and lets both read their secrets from the SOPS files. */
+/**
+ * Splits a conversion into its playbook and its inventory. In both, secrets are rewritten to come from SOPS files instead of
+ * environment variables.
+ */
 function separateInventory({ plays, inventory, sopsFiles }: PlaybookConversion, index: number) {
-  // The machine on which Ansible is started belongs to no environment.
+  // Hosts stay in the playbook file if they are made up, or if the plays run on localhost, which belongs to no inventory.
   const hasOwnHosts = inventory === undefined || plays.hasLocalHost
   const sections = [
     plays.inventory,
@@ -184,7 +200,9 @@ function separateInventory({ plays, inventory, sopsFiles }: PlaybookConversion, 
   ]
   const listed = new Set(sections.flatMap(({ varsFiles = [] }) => varsFiles))
   const plainNames = new Set(sections.flatMap(({ vars = {} }) => Object.keys(vars)))
-  // A play's vault wins over the inventory and over earlier vaults, which a playbook's `varsFiles` would not do for that play alone.
+  // In Ansible, a vault file that a play loads overrides the inventory and earlier vault files, for that play only. runbook's
+  // `varsFiles` cannot do that. So if the file's SOPS replacement shares a variable name with the inventory or another vault, the
+  // secrets of that file are read from environment variables instead.
   const hasRival = (file: SopsFile): boolean =>
     file.names.some(
       name => plainNames.has(name) || sopsFiles.some(one => one !== file && one.names.includes(name)),
@@ -222,7 +240,7 @@ function separateInventory({ plays, inventory, sopsFiles }: PlaybookConversion, 
   return { plays, inventory, index, hasOwnHosts, converted, hosts, playbookKeys }
 }
 
-/** Sorts the remarks of a conversion by the file that they concern. Those on a step are listed by the step's name. */
+/** Groups the import's notes for the user by their subject: a step (keyed by step name), the inventory, or anything else. */
 function sortRemarks({ draft }: ImportedPlays, playbookVars: object) {
   const [ofSteps, ofHosts, others] = [new Map<string, Remark[]>(), [] as Remark[], [] as Remark[]]
   for (const remark of draft.remarks) {

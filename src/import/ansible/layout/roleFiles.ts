@@ -20,16 +20,22 @@ import type { RoleKnowledge } from '../variables.ts'
 
 const ROLES_FOLDER = 'roles'
 
-/** A playbook or a step file. */
+/** The contents of one generated file: either a playbook, or a reusable file of steps that was made from an Ansible role. */
 export interface StepsDocument extends Omit<Converted, 'templates'> {
-  /** For each step's name in this file, the name that the conversion gave it. */
+  /** Maps each step name in this file to the name that the step had before the playbook was split into files. */
   readonly formerNames: ReadonlyMap<string, string>
 }
 
-/** The step files and templates of all playbooks. Equal ones are written once, and others get a number. */
+/**
+ * Collects the role files and templates of all converted playbooks. Identical files are stored once.
+ * If two different files have the same name, the second file gets a number.
+ */
 export class SharedFiles {
   readonly templates = new Map<string, string>()
-  /** `source` tells from which conversion the file's `formerNames` are. */
+  /**
+   * The generated role files, keyed by path. Several playbooks may share a file, so `source` identifies the playbook conversion
+   * whose step names appear in the file's `formerNames`.
+   */
   readonly stepFiles = new Map<string, StepsDocument & { readonly source: number }>()
   source = 0
 
@@ -39,7 +45,10 @@ export class SharedFiles {
     return path
   }
 
-  /** Two uses of a role may differ in which of its defaults they need, so an empty variable fits any other. */
+  /**
+   * Adds the file of a role and returns its path. An existing file with the same steps and facts is reused.
+   * Two uses of a role may need different defaults, so a variable that is null or missing in one file does not prevent the reuse.
+   */
   addStepFile(role: string, file: StepsDocument): string {
     const fits = (other: StepsDocument | undefined): boolean =>
       other === undefined ||
@@ -70,7 +79,10 @@ function findFreePath(wanted: string, ending: string, isFree: (path: string) => 
   }
 }
 
-/** @param inventories the contents of the inventories, whose values may read the playbook's variables */
+/**
+ * Moves the steps of each Ansible role into a file in `files`, and returns what remains of the playbook.
+ * @param inventories the contents of the inventories. Playbook variables that they refer to are kept in the playbook.
+ */
 export function extractRoles(
   playbook: Converted,
   knowledge: RoleKnowledge,
@@ -85,12 +97,12 @@ export function extractRoles(
   const allFiles = listAllSteps(parts.steps).filter(isFile)
   const nesting = allFiles.filter(group => listAllSteps(group.steps ?? []).some(isFile))
   const nestedNames = new Set(listAllSteps(nesting).map(({ name }) => name))
-  /** The variables that the step files expect from the playbook. */
+  /** The variables that the role files do not define themselves, and inherit from the playbook. */
   const inherited = new Set<string>()
-  /** For each `uses` step, the names of the steps in its file, as they were and as they are now. */
+  /** For each step that calls a role file with `uses`: a map from the old to the new names of the steps in that file. */
   const namesInFile = new Map<string, ReadonlyMap<string, string>>()
 
-  /** Gives the steps of one file their final names and paths. */
+  /** Prepares steps for the file that they are written to: renames steps and variables, and makes paths relative to that file. */
   const localize = (
     steps: readonly CustomStep[],
     role: string | undefined,
@@ -166,7 +178,8 @@ export function extractRoles(
       }
       const value = converted.vars[key] ?? null
       const { base = key, kind } = origins.get(key) ?? {}
-      // A file that another one uses would inherit a variable whose name has changed its meaning.
+      // Try to give a numbered variable such as `port_2` its original name `port` again. Do not rename in nested roles: the inner
+      // role's file would inherit `port` from the outer file, where the name now means a different variable.
       const mayHaveBaseName =
         !nestedNames.has(name) && !vars.has(base) && (base === key || !needed.has(`vars.${base}`))
       const isPassed = kind === 'parameter' && isLocal(reference) && !hasExpression(value) && value !== null
@@ -208,7 +221,10 @@ function pickDefinitions<T>(
   return Object.fromEntries(Object.entries(all).filter(([name]) => wanted.has(`${section}.${name}`)))
 }
 
-/** A name has to be unique only within its file, so the numbers that set it apart in the whole playbook are given anew. */
+/**
+ * Renumbers the step names of a role file. Suffixes such as "(2)" were added to make names unique across the whole playbook, but
+ * a name has to be unique only within its own file. Returns a map from old to new names.
+ */
 function shortenNames(steps: readonly CustomStep[], isStepFile: boolean): ReadonlyMap<string, string> {
   const taken = new Set<string>()
   const toKey = (name: string): string =>
@@ -229,7 +245,10 @@ function shortenNames(steps: readonly CustomStep[], isStepFile: boolean): Readon
   return new Map(listAllSteps(steps).map(shorten))
 }
 
-/** The tags that all steps of a role have are those of its call, as a rule. */
+/**
+ * Removes the tags that all steps of a role share, and returns them so that they can be set once on the step that calls the role.
+ * Such tags usually came from the role's call in Ansible.
+ */
 function liftCommonTags(steps: readonly CustomStep[]): { steps: readonly CustomStep[]; tags?: string[] } {
   const listTags = ({ tags = [] }: CustomStep): readonly string[] => [tags].flat()
   const leaves = listAllSteps(steps).filter(step => step.steps === undefined)

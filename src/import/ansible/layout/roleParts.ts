@@ -1,4 +1,4 @@
-/** Decides which groups of a converted playbook become step files, and which variables belong into these. */
+/** Decides which Ansible roles of a converted playbook get their own files, and which variables move into those files. */
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { listAllSteps, STEP_LISTS } from '../task.ts'
 import { type Converted, getTemplateSource, mapStepLists } from './converted.ts'
@@ -7,13 +7,15 @@ import type { VariableOrigin } from '../variables.ts'
 
 export interface RoleParts {
   readonly steps: readonly CustomStep[]
-  /** The role of each group that becomes a step file, by the group's name. */
+  /** Maps the name of each group of steps that gets its own file to the Ansible role that the group came from. */
   readonly roleOfGroup: ReadonlyMap<string, string>
 }
 
 /**
- * A step of a file cannot follow a change outside of it, as a handler does that a role flushes for others. Such a step stays with
- * the caller, and divides the role into two files. A role in a loop stays a group, since its steps read the loop's item.
+ * Determines which parts of each Ansible role can move into a file of their own.
+ * A step in such a file cannot be triggered by a step outside the file. That happens when a role flushes a handler that was
+ * notified elsewhere. Such a handler stays in the calling playbook, and splits the role into two files.
+ * A role that is included in a loop gets no file, because its steps read the loop's item.
  */
 export function divideRoles(steps: readonly CustomStep[], roles: ReadonlyMap<string, string>): RoleParts {
   const looped = listAllSteps(steps).filter(({ forEach }) => forEach !== undefined)
@@ -52,7 +54,10 @@ export function divideRoles(steps: readonly CustomStep[], roles: ReadonlyMap<str
 
 const RESULT_FOLDER = /\/var\/lib\/runbook\/results\/[^/]+\/(\w+)-\d+/g
 
-/** Renames the folders in which the steps of roles keep their results, so that a role is the same in every playbook. */
+/**
+ * Steps save command output in folders that are named after the playbook. For the steps of a role, this names the folders after
+ * the role instead, so that the role's file is identical for every playbook that uses it.
+ */
 export function nameResultsAfterRoles(converted: Converted, roles: ReadonlyMap<string, string>): Converted {
   const [folders, counts] = [new Map<string, string>(), new Map<string, number>()]
   for (const group of listAllSteps(converted.steps)) {
@@ -67,7 +72,10 @@ export function nameResultsAfterRoles(converted: Converted, roles: ReadonlyMap<s
   return mapTexts(converted, text => text.replaceAll(RESULT_FOLDER, folder => folders.get(folder) ?? folder))
 }
 
-/** Lists the variables and facts that these values read, directly or through those for which `isFollowed` holds. */
+/**
+ * Lists the variables and facts that `values` refers to, directly or through the definitions of other variables and facts.
+ * @param isFollowed selects the references whose definitions are searched too
+ */
 export function listNeeded(
   values: unknown,
   { vars, facts }: Converted,
@@ -81,7 +89,10 @@ export function listNeeded(
   return needed
 }
 
-/** Returns what the steps say, with their templates, and without the step files among them. */
+/**
+ * Collects everything in which the steps can refer to a variable: their settings and the contents of their templates.
+ * Skips the groups for which `isFile` returns true, since these move to files of their own.
+ */
 export function listOwnTexts(
   steps: readonly CustomStep[],
   templates: Converted['templates'],
@@ -96,8 +107,9 @@ export function listOwnTexts(
 }
 
 /**
- * Lists the variables that stay in the playbook: those of plays, and those that several roles, a handler or the inventory read.
- * So each has one definition. Only Ansible's own variables, which nobody edits, are repeated in each file.
+ * Lists the variables that stay in the playbook instead of moving into a role's file, so that each has a single definition. These
+ * are the play variables, and the variables that are read by several roles, by a handler or by the inventory.
+ * Ansible's built-in variables, such as `ansible_os_family`, are repeated in each file instead, because nobody edits them.
  */
 export function listSharedVariables(
   converted: Converted,

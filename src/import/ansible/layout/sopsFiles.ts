@@ -1,4 +1,7 @@
-/** An Ansible vault is never opened. Its user encrypts it anew with SOPS, whose files show the names of their variables. */
+/**
+ * The import never decrypts an Ansible Vault file. Instead, the user re-encrypts the file with SOPS. SOPS leaves the variable
+ * names readable, so the import can see which variables the file sets.
+ */
 import { isObject } from '../../../plan/check.ts'
 import { mapScalars } from '../../../plan/sopsFile.ts'
 import { createSecret } from '../secretValues.ts'
@@ -32,7 +35,7 @@ export function parseSopsFile(path: string, text: string): SopsFile | undefined 
   }
 }
 
-/** Replaces the secrets from the environment by the variables of SOPS files. */
+/** Replaces references such as `secret("env:DB_PASSWORD")` with references to the matching variables of SOPS files. */
 export function readSecretsFromVariables<T>(value: T, variables: ReadonlyMap<string, string>): T {
   return mapTexts(value, text =>
     text.replaceAll(/secret\("env:\w+"\)/g, secret => variables.get(secret) ?? secret),
