@@ -46,7 +46,7 @@ export function checkStep(
   if (env !== undefined && !passesEnv) scope.warn("'environment' applies only to commands here")
   const { facts } = scope.fields.store
   const { shell = '', ...command } = typeof step.command === 'object' ? step.command : {}
-  // An earlier step's output can stand in `argv`, but not in `shell`.
+  // runbook allows the output of an earlier step in `argv`, but not in `shell`. So rewrite such a script as `sh -c SCRIPT`.
   const checked = facts.usesSavedResult(shell)
     ? { ...step, command: { argv: shellScript(shell), ...command } }
     : step

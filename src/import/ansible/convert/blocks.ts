@@ -4,7 +4,10 @@ import type { InheritedContext } from '../keywords.ts'
 import { childLocation, type SourceLocation } from '../source.ts'
 import type { Conversion, LocatedTask } from './moduleCall.ts'
 
-/** Converts a block, whose keywords `inherited` has already. Only one with `rescue` or `always` becomes a group. */
+/**
+ * Converts an Ansible `block`. A block with `rescue` or `always` becomes a group of steps, and any other block is flattened.
+ * The caller must already have applied the block's keywords, such as `become`, to `inherited`.
+ */
 export function convertBlock(
   { location, task, title }: LocatedTask,
   inherited: InheritedContext,
@@ -21,7 +24,8 @@ export function convertBlock(
     ...inherited,
     ...(task['rescue'] !== undefined && { isRescued: true }),
   })
-  // The plan does not know whether `rescue` runs, so later tasks see none of its variables.
+  // At planning time, it is unknown whether `rescue` will run. So save the variables here and restore them afterwards, which
+  // hides the variables that `rescue` sets from later tasks.
   const values = { setByTasks: new Map(store.setByTasks), varsIncludes: [...store.varsIncludes] }
   const { lastStep } = conversion
   const rescue = convertCleanUp('rescue')

@@ -44,7 +44,10 @@ export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
   handlers: Handlers
   /** For each Ansible `register` variable: the steps that its task became, and the condition under which they run. */
   readonly registered: Map<string, { readonly steps: readonly string[]; readonly when: string }>
-  /** The tasks whose steps the playbook's own checks have refused in an earlier pass, with the reasons. */
+  /**
+   * Tasks that must not be converted, because their steps failed playbook validation in an earlier attempt of this import.
+   * Maps each task's source position to the validation error.
+   */
   readonly invalid: ReadonlyMap<string, string>
   lastStep?: string
 }
@@ -137,7 +140,8 @@ export function convertModuleCall(
   })
   const placement = placeTask(call.module, inherited)
   const { runsOnce, batches } = inherited
-  // In Ansible 2.14, hosts that run a handler fall out of step with those that do not, and then meet the task separately.
+  // If a handler runs on some hosts only, Ansible 2.14 lets the hosts reach the next task at different times. A `run_once` task
+  // may then run more than once.
   if (runsOnce && conversion.handlers.mayHaveRun && batches?.some(batch => batch.length > 1))
     scope.warn(
       "despite 'run_once', Ansible 2.14 may run the task on several hosts if only some have run an earlier handler: the step runs once",
@@ -152,7 +156,10 @@ export function convertModuleCall(
   const tags = inherited.tags.length === 0 ? {} : { tags: [...inherited.tags] }
   const place = (steps: readonly CustomStep[], notifies = false): readonly CustomStep[] =>
     applyDelegateToAndRunOnce(steps, placement, inherited, { notifies, registers: register !== undefined })
-  /** The steps that keep what the task reads. They are added when all its uses are known. */
+  /**
+   * Steps that run a read-only command once and save its output on the host. The list is filled at the end of the conversion,
+   * when it is known which later steps use the output.
+   */
   const savingSteps: CustomStep[] = []
   const addStep = (argv: readonly string[]): string => {
     const name = report.takeName(title)
@@ -232,7 +239,10 @@ export function convertModuleCall(
   return steps
 }
 
-/** Returns a task's result as later tasks see it: only the hosts of the play have it, and with `run_once` all have the first's. */
+/**
+ * Adjusts a task's `register` value to what later tasks see in Ansible. The value is undefined on hosts outside the play.
+ * With `run_once`, all hosts get the result of the first host.
+ */
 function asSeenByLaterTasks(
   result: CelValue,
   { runsOnce, batches = [], hostsCondition: isHostInPlay, scope }: InheritedContext,

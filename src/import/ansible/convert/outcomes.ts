@@ -18,7 +18,7 @@ import { convertVariants } from '../variants.ts'
 /** The highest exit code that a step can treat as success. Higher codes mean a timeout, a missing program or a signal. */
 const MAX_EXIT_CODE = 123
 
-/** Exit code that the module `command` reports for a missing program: ENOENT, where a shell ends with 127. */
+/** If a program is missing, Ansible's `command` module reports the exit code 2 (ENOENT), whereas a shell exits with 127. */
 const MISSING_PROGRAM_CODE = 2
 
 export const isFalseWord = (value: Json | undefined): boolean => /^(false|no)$/i.test(stringifyValue(value))
@@ -79,8 +79,10 @@ function runAs(user: string | undefined, argv: readonly string[]): readonly stri
 }
 
 /**
- * Returns the `register` value of a command that runs every time, whose step keeps its result if a later step uses it.
- * @param converted the step before `applyFailureRules`, which `finish` applies
+ * Returns the `register` value of a command that runs on every apply. If a later step uses the value, `step` is rewritten to save
+ * the command's output on the host.
+ * @param converted the same step before `ignore_errors` and `failed_when` were applied
+ * @param finish applies those keywords to the rewritten step
  */
 export function keepCommandOutput(
   task: VariableMap,

@@ -21,10 +21,13 @@ import { asList, asMap } from '../variables.ts'
 import { mergeVariables } from '../vaultFiles.ts'
 import { ENCRYPTED_VALUE } from '../yamlValues.ts'
 
-/** Hosts that go through a play in batches of one size. A `serial` with several sizes divides a play into several of these. */
+/**
+ * The hosts of an Ansible play that share one batch size. For example, `serial: [1, 5]` splits a play into two parts: the first
+ * host, and then the remaining hosts in batches of five.
+ */
 export interface PlayPart {
   readonly group: Pick<CustomStep, 'hosts' | 'atOnce' | 'mayFail'>
-  /** The hosts of the whole play, whatever its `order`. Absent for a play that is refused, like `batches`. */
+  /** All hosts of the play, before `order` is applied. This field and `batches` are absent if the play cannot be converted. */
   readonly playHosts?: readonly string[]
   readonly batches?: readonly (readonly string[])[]
 }
@@ -39,7 +42,10 @@ const ORDERS: { readonly [order: string]: (hosts: readonly string[]) => readonly
   reverse_sorted: hosts => hosts.toSorted().reverse(),
 }
 
-/** Converts `hosts`, `order`, `serial` and `max_fail_percentage`. Returns no part for a play that has no host. */
+/**
+ * Splits a play into one part per batch size, using its `hosts`, `order`, `serial` and `max_fail_percentage`.
+ * Returns an empty list if no host matches the play.
+ */
 export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope): readonly PlayPart[] {
   const read = (key: string): readonly Json[] => asList(evaluateKeywordAtImport(key, play[key], scope))
   const { store } = scope.fields
@@ -78,7 +84,10 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
   })
 }
 
-/** Narrows a scope to the play's hosts, and adds the variables of its prompts, files and roles. */
+/**
+ * Returns the scope in which a play's tasks are converted. It is limited to the play's hosts, and has the variables from the
+ * play's `vars_prompt`, `vars_files` and roles.
+ */
 export function buildPlayScope(
   location: SourceLocation,
   play: VariableMap,
@@ -95,7 +104,8 @@ export function buildPlayScope(
     scope.with({ vars: mergeVariables(scope.fields.vars, values) })
   for (const prompt of asList(play['vars_prompt'])) {
     const name = stringifyValue(asMap(prompt)['name'])
-    // The answer wins over other values of this name, so it gets a name of its own if there are any.
+    // In Ansible, the answer to a prompt overrides an existing variable of the same name. To keep the two values apart, the
+    // answer is then stored as `NAME_answer`.
     const asked = resolveIgnoringRoleParams(name, scope) === undefined ? name : `${name}_answer`
     const { default: usual, encrypt } = asMap(prompt)
     if (isSecretName(name)) scope = addVariables({ [name]: ENCRYPTED_VALUE })

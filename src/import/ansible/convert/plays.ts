@@ -52,9 +52,9 @@ export interface PlayImportOptions {
     readonly readVarsFiles: (playbook?: string) => VarsFiles
   }
   readonly settings?: Settings
-  /** Remarks on what Ansible would read, and the import does not. */
+  /** Warnings about inputs that Ansible would read but the import ignores, such as Ansible's environment variables. */
   readonly unread?: readonly string[]
-  /** Turns a path that is relative to the converted playbook into the one that the report shows. */
+  /** Formats a file path for the import report. The given path is relative to the generated playbook. */
   readonly showPath?: (path: string) => string
   readonly mayBeInVault?: VaultNames
   readonly invalid?: Conversion['invalid']
@@ -68,24 +68,27 @@ export interface ImportedPlays {
   readonly reportEntries: readonly ImportReportEntry[]
   /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
-  /** Whether each task was translated. Tasks that need no step, such as `debug`, are not counted. */
+  /**
+   * Statistics for the import summary. `byPlace` maps each task's source position to true if the task was converted.
+   * Tasks that need no step, such as `debug`, are omitted.
+   */
   readonly tasks: { readonly byPlace: ReadonlyMap<string, boolean>; readonly unreadFiles: number }
   /** True if the user has to write steps or addresses before the playbook can be applied. */
   readonly isUnfinished: boolean
   readonly origins: ImportReport['origins']
   readonly hasLocalHost: boolean
   readonly knowledge: RoleKnowledge
-  /** The converted inventory, which `draft` includes. */
+  /** The inventory on its own, converted to a playbook without steps. `draft` contains the same hosts and variables. */
   readonly inventory: Playbook
   readonly namedGroups: NamedGroups
   /** True if there are plays, and all run on the machine on which Ansible is started. */
   readonly isLocal: boolean
 }
 
-/** The playbook that a play stands in. */
+/** Describes the Ansible playbook file that contains a play. */
 interface PlaybookPlace {
   readonly files: PlaybookFiles
-  /** The `import_playbook` entries that lead to it, innermost first. */
+  /** The chain of `import_playbook` entries through which this file was reached, innermost first. */
   readonly imports: readonly VariableMap[]
 }
 
@@ -113,7 +116,8 @@ export function importPlays(text: string, options: PlayImportOptions): ImportedP
     }
   const plays = new PlayConverter(options)
   const steps = plays.convertPlays({ source, path: [] }, { files: options.beside, imports: [] })
-  // A password that is given with `-e` must not become a plain variable, which the plan would show.
+  // The playbook may use a password that it never defines, because the user passes it with `ansible-playbook -e`. As a plain
+  // variable, the password would appear in the plan. So repeat the conversion, and treat such variables as secrets.
   const unsetSecrets = [...(options.unsetSecrets ?? []), ...plays.listUnsetSecrets()]
   return unsetSecrets.length > (options.unsetSecrets?.length ?? 0)
     ? importPlays(text, { ...options, unsetSecrets })
@@ -128,7 +132,7 @@ class PlayConverter {
   readonly #tasks: TaskConverter
   readonly #templates = new Map<string, string>()
   readonly #templateNames = new Map<string, string>()
-  /** The hosts for which inventory, settings or a play have said who logs in. */
+  /** The hosts whose SSH user is known from the inventory, `ansible.cfg` or a play. */
   readonly #withLogin = new Set<string>()
   /** For each play, whether it runs on the machine on which Ansible is started. */
   readonly #areLocal: boolean[] = []
@@ -161,7 +165,10 @@ class PlayConverter {
     this.#tasks = new TaskConverter(this.#conversion)
   }
 
-  /** Lists the variables that are named like a secret, that nothing sets, and that no task can do without. */
+  /**
+   * Lists newly found variables that have a name like `db_password` and are used but never defined.
+   * A variable that the playbook guards with `is defined` or a default is omitted.
+   */
   listUnsetSecrets(): readonly string[] {
     const { unsetVariables, unsetSecrets } = this.#store
     return [...unsetVariables].flatMap(([name, use]) =>
@@ -263,7 +270,8 @@ class PlayConverter {
       this.#areLocal.push(error.message === RUNS_LOCALLY || error.message === NOT_OVER_SSH)
       const [setByTasks, varsIncludes] = [new Map(store.setByTasks), [...store.varsIncludes]]
       const steps = convertPart({ group: {} }, error.message)
-      // The values that a play sets on this machine are not those of the hosts.
+      // A play that runs on localhost is not converted. Discard the variables that it has set, because in Ansible they belong to
+      // localhost and not to the managed hosts.
       if (error.message === RUNS_LOCALLY) Object.assign(store, { setByTasks, varsIncludes })
       return steps
     }
@@ -305,7 +313,8 @@ class PlayConverter {
       ...place.imports.toReversed(),
       { ...omitUndefined({ remote_user: play['user'] }), ...play },
     ]
-    // The settings of ansible.cfg come first. They are only defaults, so they do not win over a role dependency's keywords.
+    // The first layer (i === 0) holds the defaults from ansible.cfg. Keywords that a play sets explicitly are listed in
+    // `keywords`, and override the settings of a role's dependencies. Defaults must not do that, so they are left off the list.
     const inherit = (outer: InheritedContext, keywords: VariableMap, i: number): InheritedContext => ({
       ...inheritKeywords(keywords, outer),
       ...(i === 0 && { keywords: [] }),
@@ -328,13 +337,16 @@ class PlayConverter {
     }
   }
 
-  /** The play's `vars` rank below those of the entries that import its playbook. */
+  /** Creates a scope with the play's `vars`. The `vars` of enclosing `import_playbook` entries override the play's values. */
   #createScopeWithPlayVars(play: VariableMap, { files, imports }: PlaybookPlace): Scope {
     const layers = [play, ...imports].flatMap(({ vars }) => asList(vars))
     return Scope.create(this.#store, files).with({ vars: Object.assign({}, ...layers) as VariableMap })
   }
 
-  /** Makes the login of the first play that names one the playbook's, unless the inventory has logins. */
+  /**
+   * Sets the SSH user of the generated playbook from the first play that names a user, for example with `remote_user`.
+   * Does nothing if the inventory or `ansible.cfg` already names an SSH user.
+   */
   #setLogin(inherited: InheritedContext): void {
     const [situation] = inherited.scope.fields.situations
     const user = situation && this.#withLogin.size === 0 ? findLogin(situation.host, inherited) : undefined

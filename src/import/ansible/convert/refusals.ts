@@ -69,17 +69,25 @@ export function refuseTask(
   return [step]
 }
 
-/** True if a condition fails with today's values, for example because only another placeholder would set its variable. */
+/**
+ * True if evaluating the condition throws with the current variables. This happens, for example, when the condition reads a
+ * variable that would be set by a task that could not be converted.
+ */
 function throwsWithCurrentVars(condition: string, scope: Scope): boolean {
   const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
   const readsUnsetVariable = names.some(name => scope.fields.store.unsetVariables.has(name))
-  // A sample for an assumed system may fail only for lack of a fact that the real host will have.
+  // Conditions that need host facts are evaluated against mock operating systems. An error there may just mean that the mock
+  // lacks a fact that the real host has, so such errors are ignored.
   const mayOnlyLackHostFact = (error: Sample): boolean => !readsUnsetVariable && dependsOnHostOs(error)
   const evaluationErrors = scope.evaluatePerHost(condition).filter(({ value }) => value === undefined)
   return !evaluationErrors.every(mayOnlyLackHostFact)
 }
 
-/** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */
+/**
+ * Adds two kinds of hints to the import report, even for a task that cannot be converted:
+ * - A built-in playbook section, such as `swarm:`, could replace the task.
+ * - The task sees Ansible connection variables, such as `ansible_port`, that runbook ignores.
+ */
 export function noteSurroundings(
   { location, task, title }: LocatedTask,
   scope: Scope,

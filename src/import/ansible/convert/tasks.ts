@@ -52,15 +52,21 @@ import { convertSetFactOrIncludeVars, buildMissingFileGuardSteps } from './varia
 
 const INCLUDE = /^(include|(include|import)_(tasks|role))$/
 
-/** Matches `result is failed`, `result.failed` and the like, which a step that never fails cannot answer. */
+/**
+ * Matches tests such as `result is failed` and `result.failed`. A `failed_when` with such a test cannot be moved to a second
+ * step, because the first step is then made to always succeed, which would change the outcome of the test.
+ */
 const ASKS_FOR_FAILURE = /(\bis (not )?|[.|] ?|\[\\?['"])(failed|failure|succeeded|success|successful)\b/
 
 export class TaskConverter {
   /** Roles that the current play has run, with their parameters. Ansible runs such a role only once. */
   readonly #doneRoles = new Set<string>()
-  /** CEL condition for the hosts on which a `meta` task has ended the current play. */
+  /** CEL condition that is true on the hosts for which `meta: end_host` or `meta: end_play` has ended the current play. */
   #hasEnded = 'false'
-  /** Roles that were imported by a file which the play reached later. From then on, all tasks see their variables. */
+  /**
+   * Roles that were not known at the start of the play, such as a role that a dynamically included file imports.
+   * Once such a role is found, all following tasks see its variables.
+   */
   #laterRoles: readonly RoleWithVars[] = []
   readonly #conversion: Conversion
   #depth = 0
@@ -121,7 +127,7 @@ export class TaskConverter {
     }
   }
 
-  /** Refuses a task, or each of the tasks that a block or an include leads to. */
+  /** Generates a stub step for a task that cannot be converted. For a block or an include, each task inside gets its own stub. */
   #refuse(locatedTask: LocatedTask, why: string, inherited: InheritedContext): readonly CustomStep[] {
     const { location, task, outerWhen } = locatedTask
     const key = Object.keys(task).find(name => INCLUDE.test(name.replace(/^ansible\.\w+\./, '')))
@@ -159,7 +165,8 @@ export class TaskConverter {
       return []
     }
     const { pairs, rest } = parseKeyValuePairs(stringifyValue(task['include']))
-    // The old `include` takes variables in the line of the file. Unlike its `vars`, they rank below `set_fact`.
+    // The legacy `include` accepts variables after the file name, as in `include: a.yml port=80`. `set_fact` overrides these
+    // variables, whereas it does not override the include's `vars`.
     if (rest !== '' && Object.keys(pairs).length > 0 && !Object.keys(pairs).some(isKeyword)) {
       const withPairs = { ...inherited, scope: withTaskVariables({ vars: pairs }, inherited.scope) }
       return this.#convertInclude(locatedTask, { ...call, args: { _raw_params: rest } }, withPairs)
@@ -182,7 +189,8 @@ export class TaskConverter {
       if (!(error instanceof FailsByOutputError) || !task['register']) throw error
       if (findLoopKey(task) || inherited.causes || ASKS_FOR_FAILURE.test(JSON.stringify(task['failed_when'])))
         throw error
-      // The task itself never fails, and a second step fails by its result.
+      // `failed_when` tests more than the exit code, which a single step cannot express. So generate two steps: the first runs
+      // the task and never fails, and the second fails if the `failed_when` condition holds.
       const { when, failed_when: failure, vars = {} } = task
       const steps = convert({ ...task, failed_when: false }, title)
       const failureConditions = [...asList(when), ...asList(failure)]
@@ -241,7 +249,7 @@ export class TaskConverter {
     const { apply, ...includeArgs } = args
     const isDynamic = !module.startsWith('import')
     const isNewStyleInclude = module.startsWith('include_')
-    // These keywords of a dynamic include concern only the including.
+    // On `include_tasks` and `include_role`, these keywords apply to the include itself. The included tasks do not inherit them.
     const { ignore_errors, no_log, timeout, ...passedOn } = task
     const keywords = isNewStyleInclude ? passedOn : task
     const inLoop = loop === undefined ? outer : inheritIntoLoop(outer, loop, outerWhen)
@@ -250,7 +258,8 @@ export class TaskConverter {
     const entered = this.#enter(asMap(apply), { ...around, isAlways }, false)
     const inherited = { ...entered, scope: withIncludeParameters({ module, args }, task, entered.scope) }
     if (isDynamic && outer.batches !== undefined && !outer.runsOnce && task['run_once'] === undefined) {
-      // The hosts that skip a dynamic include do not count for `run_once` within it.
+      // A `run_once` task inside a dynamic include runs on the first host that enters the include. So remove the hosts that skip
+      // the include from the batches.
       const included = taskScope.assuming(buildGuard()).fields.situations.map(({ host }) => host.view.name)
       const batches = outer.batches.map(batch => batch.filter(host => included.includes(host)))
       inherited.batches = batches.filter(batch => batch.length > 0)
@@ -311,7 +320,7 @@ export class TaskConverter {
     const known = [...(scope.fields.play?.roles ?? []), ...this.#laterRoles.map(({ name }) => name)]
     const added = roles.filter(({ name }) => !known.includes(name))
     if (added.length === 0) return
-    // Ansible loads them for all hosts, as soon as one host meets the condition of the include.
+    // As soon as one host meets the include's condition, Ansible loads the imported roles for all hosts.
     const condition = allOf(when.map(translate => translate(scope)))
     const isIncluded = scope.evaluatePerHost(condition).map(({ value }) => value)
     if (isIncluded.every(value => value === false)) return
