@@ -64,7 +64,7 @@ export function parseTomlSettings(text: string): {
     addTable(parseToml(text, { integersAsBigInt: true }), [])
   } catch (error) {
     if (!(error instanceof TomlError)) throw error
-    // The error's own message quotes the lines around it.
+    // Report just the line number. The parser's message quotes the surrounding lines, which may contain passwords.
     left.push(`all settings, since line ${error.line} of the text is not valid TOML`)
   }
   return { settings, left }
@@ -73,7 +73,7 @@ export function parseTomlSettings(text: string): {
 function toPlainValue(value: unknown): TomlValue | undefined {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : undefined
   if (Array.isArray(value)) return value.every(entry => typeof entry === 'string') ? value : undefined
-  // A text of several lines may be a key or a certificate.
+  // Skip multi-line strings, because they may hold a private key or a certificate.
   if (typeof value === 'string') return value.includes('\n') ? undefined : value
   return typeof value === 'boolean' ? value : undefined
 }

@@ -12,9 +12,12 @@ export interface ImportReportEntry {
 }
 
 /**
- * The weight of a remark on something that was converted. 'differs': it may change what runs where, as whom or with which values.
- * 'section': a section of the playbook does the same better. 'detail': a module differs in some cases.
- * 'rare': it differs only on an unusual host. 'none': no host is affected.
+ * How much a difference between the original and the converted playbook matters:
+ * - 'differs': it may change the commands that run, or their hosts, user or values.
+ * - 'section': a built-in playbook section, such as `swarm:`, would do the job better.
+ * - 'detail': a module behaves differently in some cases.
+ * - 'rare': the behaviour differs only on unusual hosts.
+ * - 'none': no host is affected.
  */
 export type Importance = 'differs' | 'section' | 'detail' | 'rare' | 'none'
 

@@ -177,7 +177,10 @@ export class ModuleArgs {
   }
 }
 
-/** Drops each backslash that stands alone and outside of quotes, and the end of its line, as Ansible does with a line of arguments. */
+/**
+ * Joins a line that contains a lone, unquoted backslash with the next line, and removes the backslash.
+ * Ansible does the same when it parses the arguments of a module.
+ */
 export function joinBackslashContinuedLines(text: string): string {
   let openQuote: string | undefined
   return text.replaceAll(/.*\n?/g, line => {

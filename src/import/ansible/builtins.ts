@@ -110,7 +110,10 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   return resolveFact(name, scope)
 }
 
-/** Translates a fact that a command tells, or a map of such facts. `define` returns the expression for the command's output. */
+/**
+ * Translates an Ansible fact that a shell command can print, or a map of such facts, such as `ansible_default_ipv4`.
+ * @param define adds the command to the playbook, and returns the CEL expression that reads the command's output
+ */
 function translateShellFact(
   name: string,
   define: (fact: string, shell: string) => string,
@@ -240,7 +243,10 @@ export function translateDynamicVariableLookup(key: CelValue, scope: Scope): Cel
   return { cel: buildCelMapLookup(toCelValueOrNull), definedIf: buildCelMapLookup(getDefinedCondition) }
 }
 
-/** Drops `onUse`, because a variable that may be null is not one that the user has to set. */
+/**
+ * Returns CEL code that yields the variable's value, or null if the variable is undefined.
+ * The `onUse` callback is dropped on purpose, because it would require the user to set the variable.
+ */
 function toCelValueOrNull({ onUse, ...variable }: CelValue): string {
   if (variable.optional !== undefined) return `${variable.optional}.orValue(null)`
   return createCelTernary(getDefinedCondition(variable), requireOperand(variable), createLiteral(null)).cel
@@ -255,7 +261,7 @@ export function createFieldOnlyValue(readField: (key: CelValue) => CelValue): Ce
   return { cel: NO_CEL_FOR_WHOLE_VALUE, readField }
 }
 
-/** Creates such a value for a map that is never empty, and so true in a condition. */
+/** Like `createFieldOnlyValue`, but for a map that is never empty. A Jinja condition treats such a map as true. */
 export function createFilledMap(readField: (key: CelValue) => CelValue): CelValue {
   return { ...createFieldOnlyValue(readField), condition: 'true' }
 }
@@ -269,7 +275,9 @@ function createComputedKeyError({ cel }: CelValue): UnsupportedError {
   return new UnsupportedError(`the name of a fact or result is given by '${cel}'`)
 }
 
-/** Returns a computed name, as in `ansible_facts[interface]`, if it is the same on all hosts. */
+/**
+ * Evaluates the key of a lookup such as `ansible_facts[interface]` during the import. Throws if the key differs between hosts.
+ */
 function evaluateKeyOnceAtImport(key: CelValue, scope: Scope): string {
   if (key.constant !== undefined) return stringifyValue(key.constant)
   const name = scope.evaluateIfSameEverywhere(key.cel)
@@ -278,7 +286,10 @@ function evaluateKeyOnceAtImport(key: CelValue, scope: Scope): string {
   return name
 }
 
-/** Returns the expression for all groups. Unlike `roles`, it has Ansible's names and order, and empty groups. */
+/**
+ * Translates Ansible's `groups` variable to CEL. runbook's own `roles` variable cannot replace it, because `groups` keeps
+ * Ansible's group names and host order, and includes empty groups.
+ */
 function translateAnsibleGroupsVariable(scope: Scope): string {
   const { store } = scope.fields
   const hostsByGroup = [...store.groups].map(([group, hostsAtImport]): readonly [string, Json] => {
@@ -292,10 +303,13 @@ function translateAnsibleGroupsVariable(scope: Scope): string {
   return `vars.${store.define('groups', Object.fromEntries(hostsByGroup))}`
 }
 
-/** Returns the expression for a group's hosts: those of the inventory in Ansible's order, then those added to the playbook. */
+/**
+ * Returns a CEL expression that lists the hosts of a group. The hosts of the Ansible inventory come first, in Ansible's order.
+ * Hosts that the user adds to the playbook after the import come last.
+ */
 function buildCelForGroupInAnsibleOrder(group: string, hosts: readonly string[], scope: Scope): string {
   const playbookHostsCel = buildCelForPlaybookHostsOfGroup(group)
-  // Hosts that the import has left out, such as those without SSH, stay in their groups.
+  // The import skips some hosts, such as hosts that are not reached over SSH. They must still be listed as members of the group.
   const notImported = hosts.filter(host => !scope.fields.store.inventory.has(host))
   const isSortedLikePlaybook = hosts.join() === hosts.toSorted().join()
   if (notImported.length === 0 && isSortedLikePlaybook) return playbookHostsCel

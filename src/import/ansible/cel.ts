@@ -50,7 +50,11 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
 const MUSTACHE = /\{\{([^{}]*)\}\}/g
 const STRING_OR_MUSTACHE = /(['"])((?:\{\{[^{}]*\}\}|(?!\1)[^\\]|\\.)*)\1|\{\{([^{}]*)\}\}/g
 
-/** Ansible fills `{{ … }}` into a condition as text before it reads it. That is safe to follow within quotes, and for numbers. */
+/**
+ * Rewrites `{{ … }}` inside a `when` condition as plain Jinja: `a == "v{{ b }}"` becomes a string concatenation.
+ * Ansible pastes the value into the text of the condition before parsing it. The rewrite is equivalent only inside a quoted
+ * string or for a number, so any other `{{ … }}` is left unchanged.
+ */
 function rewriteMustachesAsPlainJinja(condition: string, scope: Scope): string {
   if (!condition.includes('{{')) return condition
   return condition.replaceAll(STRING_OR_MUSTACHE, (match, quote: string, body: string, unquoted?: string) => {
@@ -176,7 +180,7 @@ export function translateMember(container: CelValue, key: CelValue, scope: Scope
   const isField = typeof constant === 'string' && /^(?!(in|true|false|null)$)[A-Za-z_]\w*$/.test(constant)
   const index =
     typeof constant === 'number' && constant < 0 ? `size(${container.cel}) - ${-constant}` : key.cel
-  // The items of a computed list may have a type, to which `orValue(null)` does not fit.
+  // CEL may infer the item type of a computed list, and would then reject a later `orValue(null)`. `dyn` hides that type.
   const optional = `${container.optional ?? (container.kind === 'list' ? `dyn(${container.cel})` : of)}${isField ? `.?${constant}` : `[?${index}]`}`
   const cel = `${of}${isField ? `.${constant}` : `[${index}]`}`
   const isPath = isField && container.optional === undefined && /^[\w.]+$/.test(cel)

@@ -24,13 +24,22 @@ export interface CelValue {
   /** True for a list of Python tuples. CEL has no tuples, so such a list can be looped over but not printed. */
   readonly hasTuples?: true
   readonly isSecret?: true
-  /** For a text with a secret in it, which can only be printed: its parts. */
+  /**
+   * Set for a string with an embedded secret, such as "user:{{ password }}". Lists the literal and computed parts of the string,
+   * which are printed one by one. Such a string cannot be used in any other way.
+   */
   readonly pieces?: readonly CelValue[]
-  /** Set for a setting that an encrypted file may override. Unlike a password, it may well be empty or false. */
+  /**
+   * Set if an ordinary setting is treated as a secret because an Ansible Vault file may override it. Holds the explanation for
+   * the user. Unlike a password, such a setting cannot be assumed to be non-empty or true.
+   */
   readonly whyTreatedAsSecret?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
   readonly readField?: (key: CelValue) => CelValue
-  /** Set for a variable that has no definition. A use is 'guarded' if it has `is defined` or a fallback. */
+  /**
+   * Set for a variable that is not defined anywhere, and called whenever an expression uses the variable.
+   * The argument is 'guarded' if the expression tolerates a missing value, as with `is defined` or `default(…)`.
+   */
   readonly onUse?: (use: 'read' | 'guarded') => void
 }
 
@@ -73,7 +82,7 @@ export function createCelTernary(condition: string, ifTrue: CelValue, ifFalse: C
   if (condition === 'true' || ifTrue.cel === ifFalse.cel) return ifTrue
   if (condition === 'false') return ifFalse
   const kind = ifTrue.kind === ifFalse.kind ? ifTrue.kind : undefined
-  // A secret is a text in Ansible, but has a type of its own in CEL.
+  // Ansible treats a secret as a string. In CEL, a secret has its own type, which does not match a string in the other branch.
   const hasSecretType = ifTrue.isSecret === true || ifFalse.isSecret === true
   const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map' && !hasSecretType
   const elseThrowsAndFitsAnyType = ifFalse.cel.startsWith('refuse(')

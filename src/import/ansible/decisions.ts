@@ -1,12 +1,19 @@
 /**
- * The decision of the import on every keyword, setting of `ansible.cfg` and connection variable. A test holds the tables to the
- * lists of the installed Ansible. In a row, `*` is a wildcard, and `NAME=VALUE` says that this value is runbook's own behaviour.
+ * Tables that define how the import treats each Ansible keyword, `ansible.cfg` setting and connection variable. A test compares
+ * the tables with the lists that the installed Ansible provides.
+ * In a name, `*` is a wildcard. `NAME=VALUE` means that runbook always behaves like that value, so the value is supported.
  */
 import type { Json } from '../../plan/step.ts'
 import { type Outcome, reportCopied, reportWithWeight } from '../outcome.ts'
 import { stringifyValue } from './celValue.ts'
 
-/** 'none': named, and without effect on hosts. 'differs': named. 'refused': the task is not converted. */
+/**
+ * How the import treats an Ansible keyword or setting:
+ * - 'converted': it is supported.
+ * - 'none': it is dropped and reported, but makes no difference on the hosts.
+ * - 'differs': it is dropped, and the report warns that the behaviour may differ.
+ * - 'refused': a task that uses it is not converted.
+ */
 type Effect = 'converted' | 'none' | 'differs' | 'refused'
 type SupportRow = readonly [effect: Effect, reason: string, names: string]
 
@@ -15,7 +22,7 @@ export interface Decision {
   readonly reason: string
 }
 
-/** Returns undefined for a name that Ansible does not know. */
+/** Looks up how the import treats an Ansible keyword, setting or variable. Returns undefined for an unknown name. */
 type SupportLookup = (name: string, value?: Json) => Decision | undefined
 
 const OWN_SSH = 'runbook has its own connections, and needs no Python on hosts'
@@ -74,7 +81,7 @@ export const decidePlayKeyword = createAnsibleSupportLookup([
   ],
 ])
 
-/** Settings by `SECTION.KEY`. Those of the section `defaults` have no prefix. */
+/** Looks up an `ansible.cfg` setting by `SECTION.KEY`, or just by `KEY` for the `[defaults]` section. */
 export const decideSetting = createAnsibleSupportLookup([
   [
     'converted',
@@ -146,7 +153,10 @@ export const decideSetting = createAnsibleSupportLookup([
   ],
 ])
 
-/** Variables that say who runs a task. They are read wherever they are set. Of two names for one thing, the first wins. */
+/**
+ * The Ansible variables that determine which user runs a task. The import honours them in plays and roles as well as in the
+ * inventory. Each list holds aliases of one setting, and the first alias takes precedence.
+ */
 export const TASK_USER_VARIABLES = {
   login: ['ansible_ssh_user', 'ansible_user'],
   becomes: ['ansible_become'],
@@ -181,7 +191,10 @@ const decideUnprefixed = createAnsibleSupportLookup([
   ],
 ])
 
-/** Variables that Ansible itself reads. Those that are 'converted' count in the inventory; elsewhere only `TASK_USER_VARIABLES` do. */
+/**
+ * Looks up a variable that configures Ansible itself, such as `ansible_port`. The result 'converted' applies to a variable that
+ * is set in the inventory. Outside the inventory, the import honours only the variables in `TASK_USER_VARIABLES`.
+ */
 export const decideVariable: SupportLookup = (name, value) =>
   name.startsWith('ansible_') ? decideUnprefixed(name.slice('ansible_'.length), value) : undefined
 
@@ -216,7 +229,7 @@ export function parseBoolean(value: Json | undefined): boolean | undefined {
   return /^(false|no|off|n|f|0)$/i.test(text) ? false : undefined
 }
 
-/** The first row that names a key decides. */
+/** Builds a lookup function from a table. If several rows match a name, the first row is used. */
 function createAnsibleSupportLookup(rows: readonly SupportRow[]): SupportLookup {
   const rules = rows.flatMap(([effect, reason, settings]) =>
     settings.split(/\s+/).map(setting => ({ ...parseGlobAndValues(setting), decision: { effect, reason } })),

@@ -51,9 +51,10 @@ export function placeTask(module: string, { delegate, scope, targets }: Inherite
 }
 
 /**
- * Limits the steps of a task to the hosts that `delegate_to` or `run_once` selects.
- * @param notifies true if a handler follows. After a step that names its `hosts`, it would follow on all hosts.
- * @param registers true if later tasks may read the result, which is then looked for on one fixed host
+ * Restricts the steps of a task to the hosts that `delegate_to` or `run_once` selects.
+ * @param notifies true if the task notifies a handler. `run_once` then becomes a `when` condition, because a step that is
+ *   restricted with `hosts` would trigger the handler on all hosts.
+ * @param registers true if the task has `register`. Later tasks read the result from one fixed host, so the step must run there.
  */
 export function applyDelegateToAndRunOnce(
   steps: readonly CustomStep[],
@@ -75,7 +76,8 @@ export function applyDelegateToAndRunOnce(
       scope.warnOutcomeMayDiffer('the handler follows on all hosts, and in Ansible on the first')
   } else if (notifies)
     return steps.map(step => ({ ...step, when: allOf([selectHosts(hosts), step.when ?? 'true']) }))
-  // With `once`, the step moves to the next host under `--limit`, as the task does.
+  // If `--limit` excludes the first host, Ansible runs a `run_once` task on the next host. A step with `once: true` does the
+  // same, so prefer it to a fixed host where possible.
   const [batch = [], laterBatch] = batches
   const mayMove = delegate === undefined && !registers && laterBatch === undefined && batch.length > 0
   const needsHosts = batch.join() !== targets.toSorted().join()
@@ -89,7 +91,10 @@ export function applyDelegateToAndRunOnce(
   return steps.map(({ name = '', ...step }) => ({ name, hosts: [...hosts], ...step }))
 }
 
-/** Ansible takes the values of a delegated task from the host that delegates, and runbook from the host that runs the step. */
+/**
+ * Throws if a delegated task uses values that differ between hosts. Ansible evaluates such values for the original host, whereas
+ * runbook would evaluate them for the host that the task is delegated to.
+ */
 export function rejectValuesOfEachHost(converted: unknown, scope: Scope): void {
   if (usesHostSpecificValues(converted, scope.onAllHosts()))
     throw new UnsupportedError(

@@ -1,20 +1,26 @@
 /**
- * A project without an inventory gets an example of one, so that patterns, `group_vars` and `run_once` are converted as ever.
- * A playbook that runs only on the machine that starts it gets a host for that machine.
+ * Generates example hosts for an Ansible project that has no inventory, so that host patterns, `group_vars` and `run_once` can be
+ * converted in the usual way. A playbook that runs entirely on localhost gets a host entry for that machine.
  */
 import { emptyInventory, getOrCreateGroup, getOrCreateHost, type Inventory } from './inventory.ts'
 
-/** The groups that plays and expressions name, each with the number of hosts that it needs. */
+/** Maps each group that the Ansible playbook mentions to the minimum number of hosts that the group must have. */
 export type NamedGroups = ReadonlyMap<string, number>
 
 export const isLocalName = (name: string): boolean => name === 'localhost' || name === '127.0.0.1'
 
-/** No resolver answers for the domain `invalid`, so an apply reaches no host until the user has written the addresses. */
+/**
+ * Gives a host an address such as `web1.invalid`. Such a name never resolves, so `runbook apply` cannot reach any machine until
+ * the user has filled in the real addresses.
+ */
 function setPlaceholderAddress(inventory: Inventory, name: string): void {
   getOrCreateHost(inventory, name).set('ansible_host', { value: `${name}.invalid`, line: 1 })
 }
 
-/** @param isHost true for a name that the project uses for a host, and not for a group */
+/**
+ * Creates an inventory with made-up hosts for each group, such as `web1` and `web2` for `web`.
+ * @param isHost returns true if a name in `groups` is really the name of a single host
+ */
 export function createExampleInventory(groups: NamedGroups, isHost: (name: string) => boolean): Inventory {
   const inventory = emptyInventory()
   for (const [group, size] of groups) {
@@ -32,7 +38,10 @@ export function createExampleInventory(groups: NamedGroups, isHost: (name: strin
   return inventory
 }
 
-/** Returns the host that stands for the machine on which Ansible is started, and adds one if the inventory has none. */
+/**
+ * Finds or adds the inventory host that represents the machine on which Ansible runs, and returns its name.
+ * The host gets a placeholder address, which the user has to replace.
+ */
 export function addControlNodeAsPlaceholderHost(inventory: Inventory, isMadeUpInventory: boolean): string {
   const isLocal = (name: string): boolean =>
     isLocalName(name) || inventory.hosts.get(name)?.get('ansible_connection')?.value === 'local'

@@ -30,7 +30,7 @@ export const LISTS: { readonly [name: string]: string } = {
   ansible_interfaces: 'ls /sys/class/net',
 }
 
-/** Shell commands for Ansible facts that are numbers. Those of processors follow what Ansible counts on x86. */
+/** Shell commands that print numeric Ansible facts. The processor commands count the way Ansible does on x86. */
 export const COUNTS: { readonly [name: string]: string } = {
   ansible_processor_cores: `awk '/^cpu cores/ { n = $NF } END { print n ? n : 1 }' /proc/cpuinfo`,
   ansible_processor_count: `awk '/^processor/ { all++ } /^physical id/ && !seen[$NF]++ { n++ } END { print n ? n : all }' /proc/cpuinfo`,
@@ -40,7 +40,10 @@ export const COUNTS: { readonly [name: string]: string } = {
 /** Matches the facts about network interfaces, such as `ansible_eth0`. */
 export const INTERFACE = /^ansible_(lo|(?:eth|en[ops]|bond|br|docker|tun|wg)\d[a-z\d]*)$/
 
-/** Returns a command for a fact that is a text, also where `machine` has it for the host itself. */
+/**
+ * Returns the shell command that prints an Ansible fact of type string. The hostname facts have commands too, because runbook's
+ * `machine.hostname` covers the current host only, and a task may read the name of another host.
+ */
 export function findFactCommand(name: string): string | undefined {
   const [, device] = INTERFACE.exec(name.replace(/_ipv4_address$/, '')) ?? []
   if (device !== undefined && name.endsWith('_ipv4_address'))

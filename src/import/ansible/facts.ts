@@ -12,13 +12,16 @@ export interface Reading {
   readonly format: 'text' | 'json'
   /** Name of the step that precedes this task, if there is one. */
   readonly after: string | undefined
-  /** Reports to the user that the converted task behaves differently from Ansible. */
+  /** Callback that adds a warning about this task to the import report, for behaviour that differs from Ansible. */
   readonly remark: (text: string) => void
-  /** The host to ask in place of each host itself. */
+  /** If set, the command runs on this one host, instead of on every host. */
   readonly host?: string
-  /** Adds a step in the task's place that runs this command, and returns its name. */
+  /** Inserts a step that runs the given command at the position of the Ansible task, and returns the step's name. */
   readonly addStep?: (argv: readonly string[]) => string
-  /** Set if the command only prints what the step `after` has kept. Called if the fact is used, and makes the step keep it. */
+  /**
+   * Set if `argv` just prints output that an earlier step (`after`) has saved to a file. This callback rewrites that step so that
+   * it saves its output. It is called only when the playbook uses the fact.
+   */
   readonly keep?: () => void
   readonly mayBeSkipped?: boolean
 }
@@ -31,7 +34,10 @@ const READ_BEFORE_EACH_USE =
 export const SAVED_ON_HOST =
   'the step runs every time, and keeps its output for later steps under /var/lib/runbook/results, where only root can read it'
 
-/** Host names may hold any of `-`, `.` and `_`, and must not give the same name. */
+/**
+ * Appends a host name to the name of a fact. Punctuation is replaced by its character code, so that the hosts `a-b`, `a.b` and
+ * `a_b` get different fact names.
+ */
 function appendHost(fact: string, host: string): string {
   return `${fact}_${host.replaceAll(/[^A-Za-z0-9]/g, char => `_${char.charCodeAt(0)}_`)}`
 }
@@ -60,7 +66,7 @@ export class PlaybookFacts {
     )
   }
 
-  /** Throws if the plan would need the result of a step to build this one. */
+  /** Throws if a step or template uses the output of an earlier step in a place that must be known at planning time. */
   rejectEarlyUse(step: CustomStep | string): void {
     const mentionsResult = (text: string): boolean => this.usesSavedResult(text)
     if (typeof step === 'string' ? mentionsResult(step) : needsFactAtPlanTime(step, mentionsResult))
@@ -69,7 +75,9 @@ export class PlaybookFacts {
       )
   }
 
-  /** Returns the expression for a fact as another host tells it. */
+  /**
+   * Returns a CEL expression for the value that a fact has on the given host. Defines a copy of the fact for that host if needed.
+   */
   askOn(name: string, host: string): string {
     const [fixed, reading] = [this.#fixed.get(name), this.#readings.get(name)]
     if ((fixed ?? reading)?.host !== undefined) return `facts.${name}`
@@ -108,8 +116,9 @@ export class PlaybookFacts {
       const isNeededEarly =
         others.some(mentionsFact) || users.some(step => needsFactAtPlanTime(step, mentionsFact))
       if (users.length === 0 && !isNeededEarly) continue
-      // A condition such as `!facts.installed` means "run if something is missing". If several steps use that fact, the first
-      // probably installs the thing, and re-reading the fact would skip the rest. So such a fact is read once, before the run.
+      // A condition such as `!facts.installed` means "run if something is missing". If several steps share that condition, the
+      // first step probably installs the missing thing, and querying the host again would skip the later steps. So such a fact is
+      // queried once, before the run.
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
@@ -123,7 +132,8 @@ export class PlaybookFacts {
         ...(format === 'json' && { format }),
       }
       const keptDefault = mayBeSkipped === true && { default: format === 'json' ? null : '' }
-      // A step must not end the condition of the next, so the result that decides on several steps is read once and kept.
+      // If several steps have a condition on this fact, the first step might change the fact and so skip the later steps. In that
+      // case, an extra step runs the command once and saves the output for all of them.
       const decidesOnSeveral = hasSeveralUses && users.some(({ when = '' }) => mentionsFact(when))
       if (keep !== undefined) {
         keep()
@@ -155,7 +165,10 @@ function listLeafAndLoopSteps(steps: readonly CustomStep[]): readonly CustomStep
   })
 }
 
-/** `when`, and facts that stand unchanged in file content or command arguments, can be evaluated during the run. */
+/**
+ * True if the step uses a fact in a place that is evaluated at planning time. Two places are evaluated later, during the run: the
+ * `when` condition, and a bare `${{ facts.NAME }}` in a file's content or in a command's argv, env or stdin.
+ */
 function needsFactAtPlanTime(step: CustomStep, mentionsFact: (json: string) => boolean): boolean {
   const { when: _evaluatedDuringRun, command, file, ...otherSettings } = step
   const { unless, ...commandToRun } = typeof command === 'object' ? command : {}
@@ -170,7 +183,10 @@ const BARE_FACT_REFERENCE = /\$\{\{ (?:facts\.\w+|item) \}\}/g
 export const isLinesOfFact = (list: unknown): list is string =>
   typeof list === 'string' && /^\$\{\{ lines\(facts\.\w+\) \}\}$/.test(list)
 
-/** Fits a step into a loop whose items are known only during the run, where an item is always one argument. */
+/**
+ * Adapts a step to a loop over the output lines of an earlier step. The lines are unknown until the run, so each line is passed
+ * as a single argument instead of being split into words. Throws if the step uses the item in an unsupported place.
+ */
 export function withRuntimeItem<Step extends CustomStep>(converted: Step): Step {
   const step = JSON.parse(JSON.stringify(converted).replaceAll('words(toText(item))', 'item')) as Step
   const mentionsItem = (text: string): boolean => /\$\{\{[^}]*\bitem\b/.test(text)

@@ -32,7 +32,7 @@ const MAX_IMPORT_DEPTH = 10
 /** The handlers of an Ansible play, and the notifications that they have received since they last ran. */
 export class Handlers {
   pending: Notification[] = []
-  /** True if the play has come to a place where handlers may run. */
+  /** True once a handler of this play has been converted to steps, so that a handler may run before the current task. */
   mayHaveRun = false
   /** Stub steps that stand in for Ansible handler files that could not be read. */
   #refused: CustomStep[] = []
@@ -90,7 +90,7 @@ export class Handlers {
       for (const notification of notifications) handled.add(notification)
       if (notifications.length === 0) return []
       const causes = [...new Set(notifications.map(({ step }) => step))]
-      // A handler comes along with the steps that it follows, so it needs no tags.
+      // Selecting steps by tag also selects the handlers that those steps trigger, so a handler needs no tags of its own.
       return convert(location, { ...inherited, tags: [], causes })
     })
     const unhandled = this.pending.filter(notification => !handled.has(notification))

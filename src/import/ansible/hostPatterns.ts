@@ -22,7 +22,10 @@ export function splitHostPattern(patterns: readonly string[], localHost?: string
 
 const GROUP_WITH_OPTIONAL_START_INDEX = /^([\w.-]+)(?:\*|\[(\d)\D.*)?$/
 
-/** Lists the groups from which the terms take hosts, each with the number of hosts that a subscript such as `[1:]` needs. */
+/**
+ * Lists the groups that a host pattern such as `web:db[1:]` selects from, each with the minimum number of hosts that the pattern
+ * needs. In this example, `web` needs one host and `db` needs two.
+ */
 export function listMinimumGroupSizes(
   patternTerms: readonly string[],
 ): readonly { readonly group: string; readonly minHostCount: number }[] {
@@ -81,8 +84,9 @@ function compilePattern(name: string): RegExp {
 const NO_SELECTOR_NEEDED = undefined
 
 /**
- * Returns `hosts` of a group of steps: undefined for all hosts, or the pattern's own names where they select the same hosts.
- * A role has its hosts in the order of their names, so where another order matters, the hosts are listed.
+ * Converts an Ansible host pattern to the `hosts` list of a group of steps. Returns undefined if all hosts are selected.
+ * The pattern's group and host names are reused if they select the same hosts in runbook. Otherwise, each host is listed by name.
+ * runbook sorts the hosts of a role by name, so the hosts are also listed when a different order is required.
  */
 export function chooseHostSelector(
   patternTerms: readonly string[],

@@ -40,11 +40,17 @@ interface InventoryImportOptions {
   readonly head: readonly string[]
   readonly mayBeInVault: VaultNames
   readonly settings: Settings
-  /** A host that is to be reached over SSH, although Ansible runs on it. */
+  /**
+   * The host that represents the machine on which Ansible runs. It is imported as an SSH host despite
+   * `ansible_connection: local`.
+   */
   readonly localHost?: string | undefined
-  /** The values whose expressions are converted already. Undefined stands for one that only the steps can hold. */
+  /**
+   * Caches the conversion of inventory values that contain Jinja expressions. An entry is undefined if the value cannot be stored
+   * as a variable, and must be inlined into the steps that use it.
+   */
   readonly expressions?: ReadonlyMap<InventoryValue, Json | undefined>
-  /** Makes a path that is relative to the working folder relative to the new file. */
+  /** Converts a path that is relative to the working directory into a path that is relative to the generated file. */
   readonly relocate?: (path: string) => string
 }
 
@@ -219,7 +225,10 @@ function isPlainText(name: string, { value }: InventoryValue): boolean {
   return name !== ENCRYPTED_FILE_KEY && value !== ENCRYPTED_VALUE
 }
 
-/** If an overridden plain value stood in the playbook, the host with these variables would get it. */
+/**
+ * Describes the Ansible Vault file or `!vault` value that may override a host's variable, if there is any.
+ * The overridden plain value must then not be copied to the playbook, because the host would get it instead of the secret.
+ */
 function nameOverridingVault(name: string, vars: VariableMap, mayBeInVault: VaultNames): string | undefined {
   const encryptedFile = mayBeInVault(name) ? findOverridingVault(vars, name) : undefined
   if (encryptedFile !== undefined) return `the encrypted ${encryptedFile}`
@@ -245,7 +254,8 @@ function resolveGroupConflicts(
     const ofGroups = groups.map(group => roles.get(group)?.[name])
     const rivalValues = [value, ...ofGroups].filter(one => one !== undefined)
     if (new Set(rivalValues.map(one => canonicalJson(one))).size < 2) return []
-    // The groups must not be left to disagree, also where the winning value could not be copied.
+    // Set the variable on the host even if Ansible's value could not be copied. Otherwise, the host's roles would still have
+    // conflicting values. The fallback is an expression that fails when it is evaluated.
     return [[name, value ?? `\${{ refuse("the value of ${name} on this host was not imported") }}`] as const]
   })
 }
@@ -281,7 +291,10 @@ function toOptionalString(value: Json | undefined): string | undefined {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
 }
 
-/** Returns the role that a group becomes. The roles that runbook assigns itself, such as `manager`, cannot be given to a host. */
+/**
+ * Converts the name of an Ansible group to the name of a runbook role. Names such as `manager` are reserved for runbook's
+ * built-in roles, so they get the suffix `-hosts`.
+ */
 export function toRoleName(group: string): string {
   const name = group.replaceAll(/[^A-Za-z0-9_-]/g, '-')
   if (/^(manager|worker|dtr|loadBalancer)$/.test(name)) return `${name}-hosts`

@@ -53,7 +53,9 @@ export function findTaskFile(
   return taskFile.path
 }
 
-/** Returns the scope for the content of a file of tasks or a template. The files that it names may lie beside it. */
+/**
+ * Returns the scope for converting the task file or template at `path`. File lookups in that scope start in the folder of `path`.
+ */
 export function enterFile(path: string, scope: Scope): Scope {
   const { files } = scope.fields
   return scope.with({ files: files.enter?.(path, 'tasks') ?? files })
@@ -185,7 +187,10 @@ function markAnyVariableAsPossiblySet(path: string): VariableMap {
   return { [ENCRYPTED_FILE_KEY]: createEncryptedFileMarker(path) }
 }
 
-/** An `include_vars` that loads a folder is not converted, but later tasks are, and an encrypted file may set their variables. */
+/**
+ * `include_vars` with `dir` is not supported, but the tasks after it are still converted. If the folder contains an Ansible Vault
+ * file, this registers the file, so that later tasks know that it may override their variables.
+ */
 function letVaultInFolderOverrideVariables(dir: Json | undefined, taskCondition: string, scope: Scope): void {
   const { files, role, store } = scope.fields
   const folder = typeof dir === 'string' ? files.find(dir, 'vars', role) : undefined

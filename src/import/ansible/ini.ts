@@ -33,7 +33,8 @@ export function parseIniInventory(text: string): Inventory | ParseError {
           line,
           message: `[${section}:${sectionKind}] is not a valid section: only :children and :vars are allowed`,
         }
-      // Ansible adds a child to its parents only when the child's own section begins.
+      // Ansible adds a child group to its parents when it reaches the child's own section, which determines the order of the
+      // children. So move the group to the end of each parent's list.
       if (!inventory.groups.has(section))
         for (const { children } of inventory.groups.values())
           if (children.delete(section)) children.add(section)

@@ -4,18 +4,20 @@ import type { LoadedPlaybook } from '../../playbook/read.ts'
 import { identifyLocation, type SourceLocation } from './source.ts'
 
 /**
- * Lists the tasks whose steps have an error in a written playbook or step file, each with the error as its reason.
- * @param origins the task from which each step was made, by the step's name
+ * Maps the validation errors of a generated file back to the Ansible tasks that caused them.
+ * @param origins maps each step name to the position of the Ansible task that the step came from
  */
 export function listInvalidTasks(
   { source, file, diagnostics }: Pick<LoadedPlaybook, 'source' | 'file' | 'diagnostics'>,
   origins: ReadonlyMap<string, SourceLocation>,
 ): readonly (readonly [task: string, why: string])[] {
-  // An `assert` or `fail` that refuses today's values is converted rightly.
+  // Ignore errors that the playbook raises on purpose. An `assert` or `fail` task that rejects the current variables has still
+  // been converted correctly.
   const errors = diagnostics.filter(
     error => error.severity === 'error' && error.file === file && !means(error, 'ownCheck'),
   )
-  // A variable without a value makes errors in its steps, which end when the user gives it.
+  // A variable that the user has yet to set causes errors in the steps that use it. Those errors disappear once the variable is
+  // set, so do not blame any task while a value is missing.
   if (errors.length === 0 || diagnostics.some(error => means(error, 'valueMissing'))) return []
   const lineCounter = new LineCounter()
   const found: (readonly [string, string])[] = []

@@ -5,7 +5,7 @@ export interface InventoryValue {
   /** The `group_vars` or `host_vars` file that defines the value. Absent for values in the inventory file itself. */
   readonly file?: string
   readonly line: number
-  /** The SOPS file that has the value in place of its vault. */
+  /** Set if the value comes from an Ansible Vault file that the user has re-encrypted with SOPS. Holds the SOPS file's path. */
   readonly sopsFile?: string
 }
 
@@ -35,7 +35,10 @@ export function getOrCreateHost({ hosts }: Inventory, name: string): InventoryVa
   return hosts.getOrInsertComputed(name, () => new Map())
 }
 
-/** Adds a later file of an inventory folder to the inventory. `file` names the origin of its values. */
+/**
+ * Merges another file of an inventory directory into `inventory`. The values of `later` override existing values.
+ * @param file the name of that file, which is stored with each value for the import report
+ */
 export function mergeInventory(inventory: Inventory, later: Inventory, file: string | undefined): void {
   const copy = (from: InventoryValues, into: InventoryValues): void => {
     for (const [name, value] of from) into.set(name, file === undefined ? value : { ...value, file })

@@ -14,9 +14,10 @@ import type { VaultNames } from './vaultFiles.ts'
 import { getName, listReferences } from './references.ts'
 
 /**
- * Converts the inventory's values that have expressions or secret members, as far as they read only other values of the inventory.
- * They can then stay with their group or host. Returns whether `known` has grown, in which case another call may convert those that read the new ones.
- * @param converted the inventory as it is converted with `known`
+ * Converts the inventory values that contain Jinja expressions or nested secrets, and adds the results to `known`. A value that
+ * refers only to other inventory values can then stay with its group or host in the generated inventory.
+ * Returns true if `known` has grown. The caller should then call again, to convert values that depend on the new entries.
+ * @param converted the inventory, converted with the current contents of `known`
  */
 export function convertInventoryExpressions(
   known: Map<InventoryValue, Json | undefined>,

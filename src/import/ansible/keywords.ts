@@ -16,16 +16,25 @@ import { mergeVariables } from './vaultFiles.ts'
 /** Settings that a task inherits from its enclosing block, role and play. */
 export interface InheritedContext {
   readonly scope: Scope
-  /** The values of `become`, `become_user` and `remote_user`. Variables may override each. */
+  /**
+   * `becomes`, `user` and `login` hold Ansible's `become`, `become_user` and `remote_user` keywords.
+   * Variables such as `ansible_become` can override the keywords.
+   */
   readonly becomes: boolean
   readonly user?: string
   readonly login?: string
-  /** The keywords with one value that the play, a block or an include has set. */
+  /** The names of the single-valued keywords, such as `become`, that the enclosing play, blocks and includes have set. */
   readonly keywords?: readonly string[]
-  /** The keywords set around the last `import_role` or `include_role`. They win over the keywords of that role's dependencies. */
+  /**
+   * The value that `keywords` had at the innermost `import_role` or `include_role`. If a dependency of that role sets one of
+   * these keywords too, the dependency's setting is ignored.
+   */
   readonly outranking?: readonly string[]
   readonly tags: readonly string[]
-  /** True below the tag `always`, which wins over `never`. That of a dynamic include does not reach its tasks. */
+  /**
+   * True if the task has or inherits the tag `always`, which overrides the tag `never`.
+   * Tasks do not inherit `always` from a dynamic include such as `include_tasks`.
+   */
   readonly isAlways?: boolean
   /** True below `no_log`. */
   readonly hidesOutput?: true
@@ -33,7 +42,10 @@ export interface InheritedContext {
   readonly cleansUp?: true
   /** True in a block that has `rescue`. */
   readonly isRescued?: true
-  /** The reason why no task can be converted here. Each still gets a placeholder of its own, and is counted. */
+  /**
+   * Set if the enclosing play, block or include cannot be converted, and holds the reason.
+   * Each task inside still gets its own stub step, and is counted in the import summary.
+   */
   readonly refusal?: string
   readonly env?: { readonly [name: string]: string }
   /** The `when` conditions of enclosing blocks and imports, as functions because Ansible re-evaluates them for every task. */
@@ -45,7 +57,7 @@ export interface InheritedContext {
   readonly runsOnce?: true
   /** The unconverted value of `delegate_to`. */
   readonly delegate?: string
-  /** The hosts of the Ansible play, unless it is refused. */
+  /** The hosts of the Ansible play. Absent if the play cannot be converted. */
   readonly targets?: readonly string[]
   /** The batches into which `serial` divides the hosts that reach this task. `run_once` tasks run on the first of each batch. */
   readonly batches?: readonly (readonly string[])[]
@@ -149,7 +161,10 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   }
 }
 
-/** Names the keywords that the conversion does not use. @throws UnsupportedError for one that rules the conversion out */
+/**
+ * Warns about each Ansible keyword that the conversion ignores.
+ * @throws UnsupportedError if a keyword makes the conversion impossible
+ */
 export function rejectOrWarnOfKeywords(
   keywords: VariableMap,
   decide: typeof decideTaskKeyword,
@@ -163,7 +178,7 @@ export function rejectOrWarnOfKeywords(
   }
 }
 
-/** Returns the value of a keyword that must be known during the import, and the same on all hosts. */
+/** Evaluates a keyword such as `tags` during the import. Throws unless the value is known and the same on all hosts. */
 export function evaluateKeywordAtImport(
   key: string,
   given: Json | undefined,

@@ -40,7 +40,7 @@ export function convertTemplateToLiquid(source: string, scope: Scope, defaults: 
   const options = { ...defaults, ...(settings !== undefined && parseJinjaHeaderOptions(settings)) }
   const nodes = parseTemplate(body.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
-  // Ansible counts them before it converts Windows line ends.
+  // Ansible counts a template's trailing newlines before it converts CRLF to LF. So also count them in the unconverted source.
   const newlinesKeptByAnsible = Math.min(getTrailingNewlines(body).length, getTrailingNewlines(source).length)
   return liquid + writeMissingFinalNewlines(nodes.at(-1), newlinesKeptByAnsible)
 }
@@ -68,7 +68,7 @@ class LiquidWriter {
   readonly #options: WhitespaceOptions
   readonly #taken = new Set(RESERVED)
   readonly #macros = new Map<string, Macro>()
-  /** The Liquid variables that began as a list written in the template. `append` may change these. */
+  /** The Liquid variables that were initialized with a list literal, as in `{% set a = [] %}`. Only these support `append`. */
   readonly #ownLists = new Set<string>()
   /** The variables that are set outside of loops and macros. A macro sees these, and not those of its caller. */
   #globals: Scope['fields']['locals'] = new Map()
@@ -132,7 +132,8 @@ class LiquidWriter {
           const append = this.#writeAppend(expression, scope)
           if (append !== undefined) return append
           const { cel, isSecret } = requireStandaloneValue(translateExpression(expression, scope))
-          // Two names for one list would both have to see what is appended.
+          // After `{% set b = a %}`, both Jinja variables point to the same list. The generated Liquid code would update just one
+          // variable on `append`, so `a.append(…)` is unsupported from here on.
           this.#ownLists.delete(cel)
           const variable = shared.get(node.name) ?? this.#allocate(node.name)
           this.#ownLists[expression.is === 'list' && node.to.startsWith('[') ? 'add' : 'delete'](variable)
@@ -147,7 +148,7 @@ class LiquidWriter {
     return parts.join('')
   }
 
-  /** A call of a macro becomes the macro's body. */
+  /** Converts a Jinja `{{ … }}` tag to Liquid. If the expression calls a macro, the macro's body is inlined. */
   #writePrint(expression: Expression, scope: Scope): string {
     const macro =
       expression.is === 'call' && expression.of.is === 'name' && this.#macros.get(expression.of.name)
@@ -159,7 +160,8 @@ class LiquidWriter {
     let text = ''
     let inner = scope.with({ locals: this.#globals })
     for (const [name, value] of bindMacroArguments(macro, expression, scope)) {
-      // A loop in the macro has a `forloop` of its own.
+      // If the argument reads the caller's `forloop`, save it in a variable first. A loop inside the macro would shadow
+      // `forloop`.
       const variable = value.cel.includes('forloop') ? this.#allocate(name) : undefined
       if (variable !== undefined) text += writeLet(variable, value.cel)
       inner = inner.withLocal(name, variable === undefined ? value : { cel: variable })
@@ -187,7 +189,7 @@ class LiquidWriter {
   ): string {
     const [first, ...others] = branches
     if (first === undefined) return this.#writeNodes(otherwise, scope, shared)
-    // `append` gives None, so `{% if list.append(x) %}{% endif %}` only appends.
+    // Templates use `{% if list.append(x) %}{% endif %}` for its side effect. `append` returns None, so the condition is false.
     const append = this.#writeAppend(parseJinjaExpression(first.when), scope)
     const asked = append === undefined ? translateJinja(first.when, scope) : undefined
     const condition = asked ? toCelCondition(asked, asked.isSecret && scope) : 'false'

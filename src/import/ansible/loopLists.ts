@@ -88,7 +88,10 @@ function convertSequence(line: string, scope: Scope): Json {
   return wrap(`range(${from}, ${to} + ${end === undefined ? from : '1'}).map(at, ${name})`)
 }
 
-/** Lists the files beside the playbook that match a pattern, under names that `copy` and `template` find. */
+/**
+ * Expands a `with_fileglob` pattern against the local files of the Ansible project.
+ * The paths are returned in a form that the `copy` and `template` converters can resolve.
+ */
 function listMatchingFiles(given: Json, scope: Scope): readonly string[] {
   const { files, role } = scope.fields
   const pattern = stripRoleOrPlaybookFolder(stringifyValue(given))

@@ -31,7 +31,9 @@ export interface Loop {
   /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
   readonly isReadDuringRun?: true
-  /** Rewrites an expression from outside the loop, in which `item` is that of an enclosing loop, for use within it. */
+  /**
+   * In a nested loop, rewrites `item` to `item.outer`, so that an expression from the enclosing loop still works in this loop.
+   */
   readonly renameItemToOuterItem: (cel: string) => string
 }
 
@@ -172,7 +174,8 @@ function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
 
 /**
  * Appends a label for the loop item to a step name, so that each iteration has its own name.
- * runbook normally adds a default label itself, but not to a name that contains the word `item`. Such a name gets it here.
+ * runbook normally adds a default label by itself, but skips names that contain the word `item`. For such a name, this function
+ * adds the default label explicitly.
  */
 export function appendLoopLabel(stepName: string, loop: Loop): string {
   const label = loop.label ?? (/\bitem\b/.test(stepName) ? 'label(item)' : undefined)

@@ -108,7 +108,8 @@ function translateTemplateLookup(name: string, scope: Scope): CelValue {
   const text = scope.readFile(name, 'templates')
   if (text === undefined || resolving.includes(name)) throw new UnsupportedError(`'${name}' cannot be read`)
   const unsupported = new UnsupportedError(`the lookup of the template '${name}'`)
-  // Ansible makes data of a result that looks like a list or a map, and reads backslashes otherwise than in a task.
+  // The template is converted with the rules for a string inside a task. Reject the cases in which Ansible's lookup differs: it
+  // parses output that looks like a list or a map, and it handles backslashes differently.
   const looksLikeListOrMap = /^(\[|\{(?![{%#]))/.test(text)
   const hasBackslashInTag = /\{[{%][^}]*\\/.test(text)
   const hasOptionsOrCrlf = text.startsWith('#jinja2') || text.includes('\r')

@@ -57,8 +57,8 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
 }
 
 /**
- * A `set_fact` task with a `when` sets its variable on some hosts only.
- * This gives the other hosts the value from an `include_vars` task or a role that comes later in the play.
+ * A `set_fact` task with a `when` sets its variable on some hosts only. If an `include_vars` task or a role defines the same
+ * variable later in the play, the hosts that skipped the `set_fact` must get that later value. This function combines the two.
  */
 function useLaterVarsWhereSetFactWasSkipped(name: string, value: CelValue, scope: Scope): CelValue {
   const setFact = scope.fields.store.conditionalSetFacts.get(value)
@@ -89,8 +89,8 @@ export function assignVariable(
     return
   }
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
-  // A `set_fact` may overwrite a registered result, as `node: "{{ node.stdout }}"` does. Hosts that skip it keep that result,
-  // which a playbook cannot express.
+  // A `set_fact` may overwrite a `register` variable, as in `node: "{{ node.stdout }}"`. On hosts that skip the task, Ansible
+  // keeps the whole result object. runbook has no such object, so using the variable on those hosts is an error.
   const kept = current && hasOnlyFields(current) ? createRefusal(`${name} is a task's result here`) : current
   const choice = storeIfElseVariable(name, [branch], kept ?? UNDEFINED, scope)
   const earlier = store.setByTasks.get(name)
@@ -119,8 +119,8 @@ function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): J
 }
 
 /**
- * Returns the scope for converting a variable's definition.
- * It covers all hosts, even those that skip the current task, because other tasks reuse the converted variable.
+ * Returns the scope for converting a variable's definition. Other tasks reuse the converted variable, so the scope includes all
+ * hosts, even the hosts that skip the current task.
  */
 function createDefinitionScope(name: string, scope: Scope): Scope {
   return scope.onAllHosts().with({ locals: new Map(), resolving: [...scope.fields.resolving, name] })
@@ -157,7 +157,10 @@ function storeAsPlaybookVariable(
   }
 }
 
-/** A playbook variable cannot hold a secret within a longer text, so each use prints the pieces of that text. */
+/**
+ * Handles a definition such as "user:{{ password }}". A runbook variable cannot embed a secret in a longer string, so no variable
+ * is created. Instead, the string is split into pieces, which are inlined wherever the Ansible variable is used.
+ */
 function splitDefinitionAroundSecrets(name: string, definition: JsonOrCel): CelValue {
   const isAlreadySplit = 'pieces' in definition
   if (isAlreadySplit) return definition

@@ -108,7 +108,10 @@ const EMPTINESS_TESTS: { readonly [comparison: string]: '==' | '!=' } = {
   '>= 1': '!=',
 }
 
-/** A plan does not know the length of a secret, but can compare it with the empty string. */
+/**
+ * Translates a test such as `password | length > 0` to a comparison with the empty string. At planning time, runbook does not
+ * know the length of a secret, but it does support that comparison.
+ */
 function translateEmptinessOfSecret(
   comparison: string,
   length: CelValue,
@@ -121,14 +124,18 @@ function translateEmptinessOfSecret(
     .evaluatePerHost(measured)
     .flatMap(({ value }) => (isDeferredSecret(value) ? [value] : []))
   if (secrets.length === 0) return undefined
-  // SOPS leaves an empty value plain, so the comparison is exact for its files.
+  // A secret is normally assumed to be non-empty. SOPS does not encrypt empty values, so for a secret from a SOPS file the
+  // comparison is exact and needs no warning.
   const isInSopsFile = ({ reference }: (typeof secrets)[number]): boolean =>
     scope.fields.store.sopsFiles.values().some(({ variables }) => variables.has(`secret("${reference}")`))
   if (!secrets.every(isInSopsFile)) scope.warnOutcomeMayDiffer(SECRET_ASSUMED_NOT_EMPTY)
   return createCondition(`${measured} ${operator} ""`)
 }
 
-/** Fills values into the places of a constant format: `%s` in the style `%`, and `{}` or `{0}` in the style `{}`. */
+/**
+ * Translates Python string formatting to a CEL concatenation. The format string must be a literal.
+ * Supports `%s` placeholders if `style` is '%', and `{}` or `{0}` placeholders if `style` is '{}'.
+ */
 export function fillFormat(
   { constant: format }: CelValue,
   style: '%' | '{}',

@@ -4,7 +4,10 @@ import { UnsupportedError } from './unsupported.ts'
 
 const STRING_OR_REFERENCE = /"(?:[^"\\]|\\.)*"|(?<![\w.])(has\()?(vars|facts|host|machine)\.(\??)(\w+)(\))?/g
 
-/** Rewrites a value so that it is, on every host, what it is on the given one. Its facts are asked of that host. */
+/**
+ * Rewrites an expression so that all hosts get the value that it has on `hostName`, as `hostvars[hostName]` does in Ansible.
+ * Facts in the expression are queried on that host.
+ */
 export function asEvaluatedOnHost(value: CelValue, hostName: string, scope: Scope): CelValue {
   const { store } = scope.fields
   const host = store.hosts.find(({ view }) => view.name === hostName)

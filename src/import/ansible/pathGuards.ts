@@ -6,7 +6,7 @@ import type { Scope } from './scope.ts'
 import { listAllSteps } from './task.ts'
 import { fallBackIfUnsupported } from './unsupported.ts'
 
-/** The `creates` or `removes` of a task, as its step has it. */
+/** The `creates` or `removes` argument of an Ansible command, read back from the converted step. */
 interface PathGuard {
   readonly key: 'creates' | 'removes'
   readonly path: string
@@ -18,10 +18,12 @@ const PATH_AS_ONE_WORD = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 
 /**
- * Turns `creates` and `removes` into conditions where a step's goal would be too strict. Ansible only skips the command, while a
- * step also demands that its command makes or removes the path.
- * - A guard stays a goal, which a plan can forecast, if the command visibly reaches it and no later step is about the same path.
- * - Any other guard becomes a condition. Where that is impossible, as in a loop, it stays a goal with a remark.
+ * Rewrites `creates` and `removes` as `when` conditions where runbook would be stricter than Ansible. Ansible uses the path just
+ * to skip the command. runbook also treats it as a postcondition, and fails the step unless the command creates or removes the
+ * path.
+ * - The postcondition is kept if the command line evidently creates or removes the path, and no later step writes that path. This
+ *   lets the plan predict whether the step will run.
+ * - Otherwise, it becomes a `when` condition. Where that is impossible, as in a loop, it is kept and the user gets a warning.
  */
 export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, report: ImportReport): void {
   const allSteps = listAllSteps(steps)
@@ -84,7 +86,9 @@ function findFolderOfEnvChdirPrefix([, envOption]: readonly unknown[]): string |
   return /^--chdir=(.*)/.exec(String(envOption))?.[1]
 }
 
-/** No other argument than `removes` becomes the check `test ! -e PATH`. */
+/**
+ * Extracts PATH from the check `test ! -e PATH`. The import generates that exact check for Ansible's `removes` and nothing else.
+ */
 function findPathTestedForAbsence(oneWordPerLine: string): string | undefined {
   return /^test\n!\n-e\n(.*)$/.exec(oneWordPerLine)?.[1]
 }

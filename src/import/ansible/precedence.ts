@@ -8,7 +8,7 @@ export interface VarsFolder {
   readonly hosts: ReadonlyMap<string, readonly InventoryValues[]>
 }
 
-/** The folders of the inventory and of the playbook, in this order. */
+/** The `group_vars` and `host_vars` next to the inventory, followed by those next to the playbook. */
 export type VarsFiles = readonly VarsFolder[]
 
 export function listVarsFilesOf(
@@ -73,9 +73,11 @@ export function listHostLayers(
 }
 
 /**
- * Selects the values that win on some host, and those that a host which is added later may need.
- * The latter lose only to values of a narrower level, as they do in runbook: that of a group to a host's, or that of `all` to any.
- * @param isCopied must hold for the loser and its winners, so that a loser never takes the place of a winner that is left out
+ * Selects the inventory values to import. A value is kept if it takes effect on at least one host.
+ * A value that is overridden on all current hosts may still be needed by a host that is added later. Such a value is kept if
+ * runbook's precedence rules would override it too: a host overrides a group, and both override the group `all`.
+ * @param isCopied returns true if a value is imported unchanged. An overridden value is kept only if this is true for the value
+ *   and for everything that overrides it. Otherwise, the value could take effect because its override was dropped.
  */
 export function selectValuesToKeep(
   layersByHost: readonly (readonly [host: string, layers: readonly InventoryValues[]])[],

@@ -202,7 +202,7 @@ const readUnit: Reader = (args, context) => {
 
 const readDockerHost: Reader = (args, context) => {
   args.requireDefaults({ api_version: 'auto' })
-  // With `--format`, older clients end `docker info` with 0 although no engine answers.
+  // Use `docker version` to detect a failure. In older clients, `docker info --format` exits with 0 even if the engine is down.
   const { failed, defineOutputFact } = defineExitCodeFact(context, ['docker', 'version'])
   const info = defineOutputFact(['docker', 'info', '--format', '{{json .}}'], 'json')
   if (context.afterFailure !== 'next task')

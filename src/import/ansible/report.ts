@@ -27,15 +27,18 @@ export class ImportReport {
   readonly differences = new Map<string, string[]>()
   /** Whether each task was translated, keyed by its source position. A task that is included twice counts once. */
   readonly tasks = new Map<string, boolean>()
-  /** The number of roles and files whose tasks could not be read, and so are not counted. */
+  /** Number of roles and files that could not be read, so that the tasks inside them are missing from `tasks`. */
   unread = 0
-  /** For each section of a playbook whose work a task does by hand, a host on which the first such task runs. */
+  /**
+   * The built-in playbook sections, such as `swarm:`, that could replace some of the imported tasks.
+   * Maps each section to a host on which the first such task runs.
+   */
   readonly sections = new Map<Section, string | undefined>()
-  /** True if a placeholder keeps some host from being applied, whatever its system. */
+  /** True if a stub step would block `runbook apply` on at least one host, regardless of the host's operating system. */
   isUnfinished = false
-  /** The task from which each step was made, by the step's name. */
+  /** Maps each step name to the position of the Ansible task that the step came from. */
   readonly origins = new Map<string, SourceLocation>()
-  /** The role from which each group was made, by the group's name. */
+  /** Maps the name of each group of steps to the Ansible role that the group came from. */
   readonly roles = new Map<string, string>()
   readonly #reportedDifferences = new Set<string>()
   readonly #takenNames = new Set<string>()
@@ -81,7 +84,10 @@ export class ImportReport {
     }
   }
 
-  /** Creates a placeholder step for an Ansible task that cannot be converted. No choice of other tags leaves it out. */
+  /**
+   * Creates a placeholder step for an Ansible task that cannot be converted.
+   * The step has the tag `always`, so that selecting other tags does not skip it.
+   */
   refuse(title: string, why: string, location: SourceLocation, when = 'true'): CustomStep {
     const name = this.takeName(title)
     const tags = [PLACEHOLDER_TAG, 'always']

@@ -22,9 +22,12 @@ import { UnsupportedError } from './unsupported.ts'
 export interface ResultContext extends Pick<Reading, 'after' | 'remark' | 'host' | 'addStep'> {
   readonly name: string
   readonly scope: Scope
-  /** CEL condition under which the task runs. */
+  /** CEL translation of the task's `when`, including the conditions that the task inherits. */
   readonly when: string
-  /** The place where the play goes on after a task that only reads has failed. Absent if the failure ends the play. */
+  /**
+   * Where Ansible continues if this read-only task fails: with the next task, or in a `rescue` section.
+   * Absent if a failure ends the play.
+   */
   readonly afterFailure?: 'next task' | 'rescue'
 }
 
@@ -90,16 +93,22 @@ export function defineFact(
 
 const PRINT_EXIT_CODE = '"$@" >/dev/null 2>&1; echo $?'
 
-/** The facts of a task that only reads, and that may fail. */
+/** The conversion of a read-only Ansible task that can fail, such as `slurp` on a missing file. */
 export interface FallibleRead {
   readonly failed: () => CelValue
-  /** CEL condition under which later tasks find the output. */
+  /** CEL condition that is true if the task's output is available to later tasks. */
   readonly outputCondition: string
-  /** The fact is undefined where the task has failed and the play goes on. */
+  /**
+   * Defines a playbook fact for the task's output. If the play ignores failures, the value is undefined on hosts where the task
+   * fails.
+   */
   readonly defineOutputFact: (argv: readonly string[], format: Reading['format'], suffix?: string) => CelValue
 }
 
-/** @param testCommand a command that fails where the task does */
+/**
+ * Defines a playbook fact that tells whether a read-only Ansible task would fail.
+ * @param testCommand a command that exits with an error on exactly the hosts where the task would fail
+ */
 export function defineExitCodeFact(context: ResultContext, testCommand: readonly string[]): FallibleRead {
   const { name, scope, afterFailure } = context
   const exitCode = defineFact(context, shellScript(PRINT_EXIT_CODE, ...testCommand), 'json', '_rc')
@@ -112,7 +121,7 @@ export function defineExitCodeFact(context: ResultContext, testCommand: readonly
     )
   const defineOutputFact: FallibleRead['defineOutputFact'] = (argv, format, suffix) => {
     if (!playIgnoresFailure) return { cel: defineFact(context, argv, format, suffix) }
-    // A fact that fails would refuse the plan, even if no step that runs uses it.
+    // If the command of a fact fails, planning fails, even if the steps that use the fact are skipped. So print `{}` on failure.
     const neverFailingArgv = shellScript('"$@" || echo {}', ...argv)
     const output = { cel: defineFact(context, neverFailingArgv, format, suffix) }
     const errorIfUsed = createRefusal(`'${name}' has failed, and has no answer`)
@@ -186,8 +195,9 @@ export function defineCommandFacts(
 }
 
 /**
- * Defines facts for the result of a command that may change something.
- * @param wrap makes the step keep its result in a folder. It is called only if a later step uses the result.
+ * Builds the `register` value of a command that may change the host. Such a command cannot run during planning, so its step saves
+ * stdout, stderr and the exit code to files, which playbook facts then read.
+ * @param wrap rewrites the step to save those files in the given folder. It is called only if a later step uses the result.
  */
 export function defineSavedResultFacts(
   context: ResultContext,

@@ -14,7 +14,7 @@ import { mergeVariables } from './vaultFiles.ts'
 export interface RoleCall {
   readonly name: string
   readonly location: SourceLocation
-  /** The entry's `vars`, which rank below the role's own. */
+  /** The `vars` of this entry in a `roles` or `dependencies` list. The role's own vars file overrides them. */
   readonly vars?: VariableMap
   /** The role entry rewritten as an `import_role` task, so that both forms are converted by the same code. */
   readonly task: VariableMap
@@ -69,7 +69,10 @@ export function listImportedRoles(
   })
 }
 
-/** Lists the roles that a role and its dependencies import. Ansible loads them all before the first task of any runs. */
+/**
+ * Lists the roles that a role or its dependencies load with `import_role`. Ansible loads all of them before it runs the first
+ * task.
+ */
 export function listRolesImportedBy(
   { name }: RoleWithVars,
   scope: Scope,
@@ -105,7 +108,10 @@ export function withRoleAndDependencyVars(
   return withRoleVarsExceptDependencies(role, scope)
 }
 
-/** Adds the variables of the current role on top of those of the roles that have led to it, but not of their dependencies. */
+/**
+ * Adds the variables of the enclosing roles to a scope, from the outermost role to the current role, so that inner roles override
+ * outer roles. Variables of dependencies are added for the current role only.
+ */
 export function withRoleChain(outer: Scope): Scope {
   const { roleChain = [] } = outer.fields
   const [callingRoles, currentRole] = [roleChain.slice(0, -1), roleChain.at(-1)]
@@ -121,7 +127,7 @@ function withRoleVarsExceptDependencies({ name, vars: entryVars = {} }: RoleWith
   const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
     if (path === undefined) return {}
-    // `main` may be a folder of files.
+    // `defaults/main` and `vars/main` may be directories instead of files. In that case, load the files inside.
     const names = files.list?.(path)?.filter(file => /^[^.]+$|^[^.].*\.(ya?ml|json)$/.test(file))
     const paths = names?.map(file => `${path}/${file}`) ?? [path]
     return mergeVariables(...paths.map(file => loadVariablesUnlessEncrypted(file, scope)))
@@ -133,8 +139,8 @@ function withRoleVarsExceptDependencies({ name, vars: entryVars = {} }: RoleWith
 }
 
 /**
- * Adds the parameters of an include or of an entry of `roles`. Those of a dynamic include win over those of a role, except that a
- * role passes its own on to a role that it includes.
+ * Adds the parameters of a dynamic include, or of an entry in `roles`, to the scope. Include parameters override role parameters.
+ * But when a role calls another role from a task, the calling role's parameters override the include parameters.
  */
 export function withIncludeParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
   const caller = scope.fields.paramsBySource

@@ -27,7 +27,7 @@ export interface Sample {
   readonly value: Json | undefined
 }
 
-/** True if the expression needs facts of the host, so that the sample is for an assumed operating system. */
+/** True if the expression reads facts about the host, and was therefore evaluated against a mock operating system. */
 export const dependsOnHostOs = ({ situation }: Sample): boolean => situation.system !== undefined
 
 /** Evaluates CEL expressions against the Ansible inventory at import time, to learn their types and possible values. */

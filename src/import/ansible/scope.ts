@@ -21,23 +21,32 @@ const MAX_SITUATIONS = 500
 interface ScopeFields {
   readonly store: PlaybookVariables
   readonly files: PlaybookFiles
-  /** The hosts of the play, its roles, and whether root gathers the facts, unless the play becomes another user. */
+  /**
+   * Describes the current Ansible play. `becomesRoot` is true if the play gathers facts as root, false if it does so as the SSH
+   * user, and absent for any other user.
+   */
   readonly play?: {
     readonly hosts?: readonly string[]
-    /** The hosts of the current batches, in the play's `order`. */
+    /**
+     * The hosts of the part of the play that is being converted, sorted by the play's `order`.
+     * A play has several parts if its `serial` lists several batch sizes.
+     */
     readonly targets?: readonly string[]
     readonly roles?: readonly string[]
     readonly becomesRoot?: boolean
   }
   readonly role?: string
-  /** The roles that have led here, outermost first, and ending with `role`. */
+  /** The Ansible roles that are currently being converted, from the outermost role to the current role. */
   readonly roleChain?: readonly RoleWithVars[]
-  /** The variables as they were before the first of these roles. */
+  /** The values of `defaults` and `vars` before the outermost role in `roleChain` was entered. */
   readonly beforeRoles?: Pick<ScopeFields, 'defaults' | 'vars'>
   /** Ansible role defaults, not yet converted. The inventory overrides them, and `vars` overrides the inventory. */
   readonly defaults: VariableMap
   readonly vars: VariableMap
-  /** The part of `vars` that blocks and tasks have set. It also wins over the variables of a role that is entered later. */
+  /**
+   * The subset of `vars` that was set on blocks and tasks. It is kept separately, so that it can override the variables of a role
+   * that such a task includes.
+   */
   readonly taskVars: VariableMap
   /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
@@ -48,7 +57,10 @@ interface ScopeFields {
   /** The Ansible variables whose definitions are being converted, outermost first. Used to detect circular references. */
   readonly resolving: readonly string[]
   readonly situations: readonly SampleContext[]
-  /** True if no condition can skip the expression. If so, the user is asked to set any undefined variable that it uses. */
+  /**
+   * True if the expression is always evaluated, because no enclosing condition can skip it.
+   * If such an expression uses an undefined variable, the user is required to set the variable.
+   */
   readonly isUnconditional: boolean
 }
 
@@ -92,12 +104,12 @@ export class Scope {
     this.fields.store.differences.push({ text, weight })
   }
 
-  /** Warns of a difference that may change what runs where, as whom or with which values. */
+  /** Warns of a serious difference from Ansible, which may change the commands that run, or their hosts, user or values. */
   warnOutcomeMayDiffer(text: string): void {
     this.warn(text, 'differs')
   }
 
-  /** Notes a difference that no ordinary host shows, such as one for a file that is a link. */
+  /** Reports a difference from Ansible that matters only on unusual hosts, for example where an edited file is a symlink. */
   warnOfRareCase(text: string): void {
     this.warn(text, 'rare')
   }
@@ -118,7 +130,7 @@ export class Scope {
     return this.listValues(cel).map(stringifyValue)
   }
 
-  /** Returns undefined if the expression has no value, or several. */
+  /** Returns the expression's value if it is the same on all hosts. Returns undefined if the value differs or is unknown. */
   evaluateIfSameEverywhere(cel: string): Json | undefined {
     const [value, ...others] = this.listValues(cel)
     return others.length === 0 ? value : undefined

@@ -40,7 +40,7 @@ export function isSecretVariable(name: string, value: Json): boolean {
   return !holdsNameOfSetting
 }
 
-/** True for a `!vault` value, and for a list or map of nothing else. */
+/** True if the value is encrypted with `!vault`, or is a list or map whose members are all encrypted. */
 export function holdsOnlyVaultValues(value: Json): boolean {
   if (typeof value !== 'object' || value === null) return value === ENCRYPTED_VALUE
   return Object.values(value).every(member => holdsOnlyVaultValues(member))
@@ -52,7 +52,10 @@ export function createSecret(...path: readonly string[]): CelValue {
   return { cel: `secret("env:${name}")`, isSecret: true, kind: 'text' }
 }
 
-/** Matches an expression without a quoted text, except for keys, as in `hostvars['m1']`. */
+/**
+ * Matches a Jinja `{{ … }}` expression that contains no string literal, and so cannot contain a hard-coded secret.
+ * Quoted keys, as in `hostvars['m1']`, are allowed.
+ */
 const REFERENCE = /["']?\{\{(?:(?<=[\w\]])\[(?:'[\w.-]+'|"[\w.-]+")\]|(?!\}\})[^'"])*\}\}["']?/g
 
 export function isVariableReference(text: string): boolean {
@@ -77,7 +80,9 @@ export function redactLiteralSecrets(text: string, patterns?: readonly RegExp[])
   return redacted.replaceAll(/\u0001(\d+)\u0001/g, (_, index: string) => protectedTexts[Number(index)] ?? '')
 }
 
-/** Matches the stand-in of a password in the examples that configuration files have in their comments. */
+/**
+ * Matches dummy passwords in URLs, as in `http://user:password@proxy`. Config files often have such examples in their comments.
+ */
 const EXAMPLE_PASSWORD = /:(pass|passwd|password|<[\w-]+>)\]?@/gi
 
 export function hasUrlPassword(text: string): boolean {
@@ -89,7 +94,7 @@ export function rejectUrlPassword(text: string): void {
   if (hasUrlPassword(text)) throw new UnsupportedError(`a URL contains a password, and ${SECRET_NOT_COPIED}`)
 }
 
-/** Hides the passwords of URLs in all strings of a value, such as names, remarks and lines of the report. */
+/** Returns a copy of a value in which the passwords in URLs are masked, in all strings at any depth. */
 export function hideUrlPasswords<T>(value: T): T {
   const hide = (_: string, part: unknown): unknown =>
     typeof part === 'string' && hasUrlPassword(part) ? redactLiteralSecrets(part, URL_PATTERNS) : part

@@ -2,7 +2,10 @@ import { stringifyValue } from './celValue.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 
-/** The sections of a playbook, each with the signs of a task that does its work by hand. The first that fits counts. */
+/**
+ * Patterns that recognize Ansible tasks which a built-in playbook section could replace. For example, the `swarm:` section
+ * replaces a task that runs `docker swarm init`. The first matching pattern is used.
+ */
 const TASK_PATTERN_BY_SECTION = {
   ucp: /\/ucp(?![\w/.-]).*\b(install|join|upgrade)\b/,
   dtr: /\/dtr(?![\w/.-]).*\b(install|join|reconfigure|upgrade)\b/,

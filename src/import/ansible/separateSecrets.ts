@@ -1,4 +1,7 @@
-/** An imported secret is read from an environment variable of its name, which hosts with different secrets must not share. */
+/**
+ * The import replaces each secret with an environment variable of the same name. If hosts have different values for a secret,
+ * they would all end up with one value. This file prevents that by giving each value its own name.
+ */
 import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
@@ -33,7 +36,7 @@ function holdsSecret(name: string, { value, sopsFile }: InventoryValue): boolean
   return secrets.size > 0
 }
 
-/** Finds the definitions that win on some host, while another secret of the same name wins on another. */
+/** Finds the secrets in the inventory that have the same name but a different value on different hosts. */
 function findRivalSecrets({ inventory, varsFiles }: Sources): ReadonlySet<InventoryValue> {
   const listGroupsOf = createGroupLister(inventory)
   const winnersByName = new Map<string, Set<InventoryValue>>()
@@ -44,14 +47,17 @@ function findRivalSecrets({ inventory, varsFiles }: Sources): ReadonlySet<Invent
   }
   const rivals = [...winnersByName].flatMap(([name, winners]) => {
     const secrets = [...winners].filter(winner => holdsSecret(name, winner))
-    // Two encrypted values cannot be compared, so they count as different.
+    // The import cannot compare values that are encrypted with Ansible Vault, so it assumes that they differ.
     const values = secrets.map(one => (containsVaulted(one.value) ? one : JSON.stringify(one.value)))
     return new Set(values).size > 1 ? secrets : []
   })
   return new Set(rivals)
 }
 
-/** Gives each of these secrets a variable that is named after its host or group: `token` of w1 becomes `{{ w1_token }}`. */
+/**
+ * Renames the secrets whose values differ between hosts, by prefixing the host or group that defines each value.
+ * For example, the value of `token` on the host w1 becomes `{{ w1_token }}`.
+ */
 export function separateSecrets(sources: Sources): Sources {
   const rivals = findRivalSecrets(sources)
   if (rivals.size === 0) return sources

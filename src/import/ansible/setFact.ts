@@ -53,7 +53,10 @@ export function setFacts(
   for (const [name, value] of after) if (value !== undefined) setByTasks.set(name, value)
 }
 
-/** Every item of a looped include works out its values for itself, so none can build on an earlier one. */
+/**
+ * Throws if a `set_fact` inside a looped include reads the variable that it sets, as in `total: "{{ total + item }}"`.
+ * After the conversion, each iteration is evaluated independently, and cannot see what an earlier iteration has set.
+ */
 function checkAssignmentInLoop(name: string, raw: Json, scope: Scope): void {
   const expressions = stringifyValue(raw).match(/\{[{%][^]*?[%}]\}/g) ?? []
   const mention = new RegExp(`(?<![\\w./'"])${name}\\b`)
@@ -75,7 +78,10 @@ export function markFactsSetInLoopAsUnusable(
 
 const UNLESS_DEFINED = /^notlookup\('(ansible\.builtin\.)?varnames','\^'[+~]item\.key[+~]'\$'\)$/
 
-/** Handles `set_fact` that makes a variable of each key of a map that `include_vars` has loaded, unless the variable exists. */
+/**
+ * Handles a common idiom for defaults: `include_vars` loads a map, and a `set_fact` loop then turns each key of the map into a
+ * variable, unless that variable is already defined.
+ */
 function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope: Scope): void {
   const { varsIncludes } = scope.fields.store
   const [, mapName = ''] = /^\{\{\s*(\w+)\s*\}\}$/.exec(stringifyValue(task['with_dict'])) ?? []
@@ -163,7 +169,10 @@ function parseAppendToVariable(name: string, raw: Json): Accumulation | undefine
 const BOOLEAN_WORD = /^(true|false|yes|no)$/i
 const isBooleanWord = (value: Json): boolean => typeof value === 'string' && BOOLEAN_WORD.test(value)
 
-/** `set_fact` makes a boolean of a text such as 'yes', also if a template gives it. Returns undefined if no host gets such a text. */
+/**
+ * Ansible's `set_fact` converts strings such as 'yes' to booleans, even if a Jinja expression produces the string. This adds the
+ * same conversion to the translated expression. Returns undefined if the expression yields no such string on any host.
+ */
 function coerceTemplatedYesNo(name: string, raw: Json, scope: Scope): CelValue | undefined {
   if (typeof raw !== 'string' || !/\{[{%]/.test(raw)) return undefined
   return fallBackIfUnsupported(undefined, () => {

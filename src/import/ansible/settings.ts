@@ -38,7 +38,7 @@ export function getSetting({ values }: Settings, ...names: readonly string[]): s
   return names.map(name => values.get(name)?.value).find(Boolean)
 }
 
-/** Returns the settings that are defaults of keywords, as the keywords of a play around all plays. */
+/** Returns the `ansible.cfg` defaults for `become`, `become_user` and `remote_user`, in the form of play keywords. */
 export function getDefaultKeywords(settings: Settings): VariableMap {
   return omitUndefined({
     become: getSetting(settings, 'privilege_escalation.become'),
@@ -47,7 +47,9 @@ export function getDefaultKeywords(settings: Settings): VariableMap {
   })
 }
 
-/** Returns the settings that are defaults of an inventory's variables, as these variables. */
+/**
+ * Returns the `ansible.cfg` defaults for the SSH user, port and key, in the form of inventory variables such as `ansible_user`.
+ */
 export function getDefaultLogin(settings: Settings): VariableMap {
   return omitUndefined({
     ansible_user: getDefaultKeywords(settings)['remote_user'],
@@ -59,7 +61,8 @@ export function getDefaultLogin(settings: Settings): VariableMap {
 export function reportSettings({ file, values }: Settings): readonly ImportReportEntry[] {
   return [...values].map(([name, { value, line }]) => {
     const decision = decideSetting(name, value) ?? differsFromAnsible('runbook does not know this setting')
-    // Settings without an effect are many, so those with the same reason share one text.
+    // Many settings make no difference on the hosts. Leave their names out of the message, so that settings with the same reason
+    // share one message.
     const subject = decision.effect === 'none' ? 'the setting' : `'${name}'`
     return { file, line, at: name, ...reportDecision(subject, decision) }
   })

@@ -92,7 +92,8 @@ function toInterpolation({ cel, constant }: CelValue): string {
 
 /** Converts the Jinja in all strings of a value. Secrets are replaced by environment variables named after `path`. */
 export function convertValue(value: Json, scope: Scope, path: readonly string[]): Json {
-  // The items of all loops have the same names, so their URLs cannot become secrets of their own.
+  // A URL with a password normally becomes an environment variable that is named after `path`. The items of every loop have the
+  // same paths (item.0, item.1, …), so those names would collide. Reject such a URL instead.
   if (path[0] === 'item' && typeof value === 'string') rejectUrlPassword(value)
   if (isSecretVariable(path.at(-1) ?? '', value)) return toInterpolation(createSecret(...path))
   if (typeof value === 'string') {

@@ -13,13 +13,18 @@ export interface PlaybookFiles {
   ) => FoundFile | undefined
   /** Returns the path of an Ansible role's tasks, handlers, defaults, vars or meta file, if the role has one. */
   readonly part: (role: string, part: RolePart, file?: string) => string | undefined
-  /** Returns the absolute path of a role's folder, or else of the playbook's. */
+  /** Returns the absolute path of the given role's folder. Without a role, returns the folder of the Ansible playbook. */
   readonly locate?: (role?: string) => string
   /** Lists the files directly in a folder, sorted by name. Returns undefined for a path that is no folder. */
   readonly list?: (path: string) => readonly string[] | undefined
-  /** Returns the lookup for what a playbook or a file of tasks names, which also searches beside that file. */
+  /**
+   * Returns a file lookup for use inside an imported playbook or task file. That lookup searches the given file's folder first.
+   */
   readonly enter?: (path: string, kind: 'playbook' | 'tasks') => PlaybookFiles
-  /** For a vault that a SOPS file replaces: a file with the same variables, each as a `!vault` value. */
+  /**
+   * If the Ansible Vault file at `path` has been re-encrypted with SOPS, returns a dummy Ansible vars file to parse instead.
+   * The dummy file has the same variables, each with a fake `!vault` value.
+   */
   readonly readStandIn?: (path: string) => string | undefined
   /** Reads a text file. Returns undefined if the file is binary or unreadable. */
   readonly read: (path: string) => string | undefined
@@ -79,7 +84,7 @@ export function checkedCommandAsUser(task: TaskContext, argv: Argv, check: Argv)
   return { command: { ...checkedCommand(task, argv, check).command, ...omitUndefined({ user: task.user }) } }
 }
 
-/** Both shell scripts get `values` as their parameters. */
+/** Like `checkedCommand`, but for two shell scripts. Both scripts get `values` as their parameters $1, $2 and so on. */
 export function checkedScript(task: TaskContext, change: string, check: string, values: Argv): CommandStep {
   return checkedCommand(task, shellScript(change, ...values), shellScript(check, ...values))
 }

@@ -18,9 +18,9 @@ import { listVarsIncludesWeakestFirst } from './variables.ts'
 import { selectHosts } from './vaultOverrides.ts'
 
 /**
- * Returns the user that runs a task, or undefined for root. As in Ansible, a variable such as `ansible_become` wins over the
- * keyword, wherever it is set, so the user may differ between hosts.
- * @param delegate the host that runs the task in place of those of the play
+ * Returns the user that runs a task, or undefined for root. As in Ansible, variables such as `ansible_become` override keywords
+ * such as `become`. Those variables can differ between hosts, so the result may be an expression.
+ * @param delegate the host named by `delegate_to`, if any
  */
 export function findTaskUser(inherited: InheritedContext, delegate?: string): string | undefined {
   const { scope } = inherited
@@ -55,7 +55,10 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
   return `\${{ ${choice.cel} }}`
 }
 
-/** Returns the user that Ansible logs in as, or undefined if that is whoever starts it. */
+/**
+ * Returns the SSH user that Ansible would use for a host. Returns undefined if none is configured, in which case Ansible would
+ * use the name of the local user.
+ */
 export function findLogin(host: SampleHost, inherited: InheritedContext): string | undefined {
   const { scope, login: remoteUserKeyword } = inherited
   const isSetOutsideInventory = TASK_USER_VARIABLES.login.some(name => isSetByPlayOrTask(name, scope))
@@ -63,7 +66,8 @@ export function findLogin(host: SampleHost, inherited: InheritedContext): string
     const ansibleUser = evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.login, host, scope)
     return ansibleUser === undefined ? remoteUserKeyword : stringifyValue(ansibleUser)
   } catch (error) {
-    // The user is asked to write a login that the inventory computes or encrypts into the host's entry.
+    // If the inventory sets the SSH user to a computed or encrypted value, the import leaves a TODO to fill it in by hand. So
+    // refer to whichever user the host will have in the playbook.
     const willBeFilledInByHandInHostEntry = error instanceof UnsupportedError && !isSetOutsideInventory
     if (willBeFilledInByHandInHostEntry) return LOGIN_USER
     throw error
@@ -78,7 +82,10 @@ function isSetByPlayOrTask(name: string, scope: Scope): boolean {
   )
 }
 
-/** Returns the value that the first of these variables has on a host today. */
+/**
+ * Evaluates a setting that has several variable names, such as `ansible_ssh_user` and `ansible_user`, for one host.
+ * The first variable that has a value is used.
+ */
 function evaluateLoginOrBecomeVariable(
   aliases: readonly string[],
   host: SampleHost,

@@ -18,11 +18,17 @@ export interface IncludedVariables {
   readonly files: readonly { readonly when: string; readonly name: string; readonly values: VariableMap }[]
   /** True if it is an error when none of the candidate files applies. */
   readonly isRequired: boolean
-  /** For a file under `vars_files`: the play's variables before it. Whatever is set later wins over the file. */
+  /**
+   * Set for an entry of `vars_files`: the play's variables at the time when the file was loaded. If a variable has changed since
+   * then, the newer value overrides the file.
+   */
   readonly playVarsAtLoad?: VariableMap
 }
 
-/** Lists the included files that may decide on a variable here, the weakest first: `include_vars` wins over `vars_files`. */
+/**
+ * Lists the loaded variable files that can determine a variable's value, from lowest to highest precedence.
+ * Files from `include_vars` override files from `vars_files`.
+ */
 export function listVarsIncludesWeakestFirst(
   variableName: string,
   { fields: { store, vars: currentPlayVars } }: Scope,
@@ -39,21 +45,24 @@ export const isFromIncludeVarsTask = (layer: IncludedVariables): boolean => laye
 /** `whyUnusable` completes an error message that begins with the variable's name. */
 export type VariableValue = CelValue | { readonly whyUnusable: string }
 
-/** Where a variable of the converted playbook comes from. */
+/** Describes the Ansible variable from which a variable of the generated playbook was made. */
 export interface VariableOrigin {
-  /** Ansible's name, to which a number was added if it was taken. */
+  /** The variable's name without the number that was appended to make it unique, such as `port` for `port_2`. */
   readonly base: string
   readonly kind: 'default' | 'parameter' | 'play' | 'builtin' | 'other'
 }
 
-/** What a conversion knows about the roles that its groups and variables come from. */
+/** Information from the conversion that is needed later to move each Ansible role into a file of its own. */
 export interface RoleKnowledge {
-  /** The role of each group that was made of one, by the group's name. */
+  /** Maps the name of each group of steps to the Ansible role that the group came from. */
   readonly roles: ReadonlyMap<string, string>
   readonly origins: ReadonlyMap<string, VariableOrigin>
-  /** By role, the defaults that no step has needed, since the inventory or a parameter overrides them everywhere. */
+  /**
+   * The literal default values of each Ansible role, by role name. They supply the defaults that the converted steps never read,
+   * because the inventory or a role parameter overrides them on all hosts.
+   */
   readonly overriddenDefaults: ReadonlyMap<string, VariableMap>
-  /** The names of the templates before a number was added to them. */
+  /** Maps each template's output path to the same path without the number that was appended to make it unique. */
   readonly templateNames: ReadonlyMap<string, string>
 }
 
@@ -68,36 +77,49 @@ export class PlaybookVariables {
   /** The inventory's variables as Ansible gives them to each host, not yet converted. They depend on the play's folder. */
   inventory: ReadonlyMap<string, VariableMap>
   groups: Groups = new Map()
-  /** True if the inventory is made up from `namedGroups`. */
+  /**
+   * True if the Ansible project has no inventory, so that the import has generated example hosts for the groups in `namedGroups`.
+   */
   isExample = false
   readonly namedGroups = new Map<string, number>()
-  /** The host that stands for the machine on which Ansible is started, if the playbook runs only there. */
+  /** Set if all plays run on the machine on which Ansible is started. Holds the name of the host that represents that machine. */
   localHost: string | undefined
   /** For each entry of the current play's `vars_files` that could not be loaded, the reason. */
   readonly missingFiles: string[] = []
   varsIncludes: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. */
   setByTasks = new Map<string, VariableValue>()
-  /** For each value of a `set_fact` task with a `when`: that condition, and what files gave the variable at the time. */
+  /**
+   * For each value that a conditional `set_fact` has assigned: the task's `when`, and the value that the variable had from
+   * variable files at that point. Used to detect that a later file has redefined the variable.
+   */
   readonly conditionalSetFacts = new WeakMap<CelValue, ConditionalSetFact>()
   /** Facts that modules such as `getent` have gathered, by their name under `ansible_facts`. */
   readonly gathered = new Map<string, CelValue>()
-  /** Variables that are used but not defined anywhere, with how each is used. */
+  /**
+   * Variables that are used but never defined. A variable is 'needed' if the user must set it, 'tested' if the playbook guards it
+   * with `is defined` or a default, and 'optional' otherwise.
+   */
   readonly unsetVariables = new Map<string, 'needed' | 'optional' | 'tested'>()
-  /** Passwords and the like that an earlier pass has found among those. */
+  /**
+   * Undefined variables whose names look like secrets, such as `db_password`. An earlier pass over the playbook has found them.
+   */
   unsetSecrets: readonly string[] = []
-  /** Inventory variables that a task has used without a default. No other role's default may get their name. */
+  /**
+   * Inventory variables that some hosts lack, and that a task has used without a role default. These names are reserved, because
+   * a default of the same name from another role would define the variable on those hosts.
+   */
   readonly undefinedOnSomeHosts = new Set<string>()
   mayBeInVault: VaultNames = () => true
-  /** The SOPS files that have been read so far in place of vaults. */
+  /** The SOPS-encrypted files that have been loaded so far as replacements for Ansible Vault files. */
   sopsFiles: ReadonlyMap<string, SopsFile> = new Map()
-  /** Variables that are used, and that an encrypted file may set. */
+  /** Variables that the playbook uses and that an Ansible Vault file may override. */
   readonly namesTreatedAsSecret = new Set<string>()
-  /** The variables that another inventory has, and that some host of some inventory lacks. */
+  /** When several inventories are imported: the variables that are set on some of their hosts but not on all. */
   unevenNames: ReadonlyMap<string, { readonly isAbsentFromAnInventory: boolean }> = new Map()
-  /** Those of them that a whole inventory lacks, and that a task has used without a default. */
+  /** The variables of `unevenNames` that one inventory lacks entirely, and that a task has used without a role default. */
   readonly undeclaredNames = new Set<string>()
-  /** The names that plays and calls of roles have given values to so far. */
+  /** The variable names seen so far that were set by a play ('play') or passed to a role ('parameter'). */
   readonly givenNames = new Map<string, 'play' | 'parameter'>()
   readonly origins = new Map<string, VariableOrigin>()
   readonly overriddenDefaults = new Map<string, { [name: string]: Json }>()
@@ -129,7 +151,8 @@ export class PlaybookVariables {
       vars: Object.assign({}, ...(host.roles ?? []).map(role => roles[role]?.vars), host.vars) as VariableMap,
     }))
     const members: { [role: string]: string[] } = {}
-    // A playbook has `hosts` and `roles` in the order of the names, whatever that of the inventory.
+    // At run time, runbook's `hosts` and `roles` variables list the hosts sorted by name, not in inventory order. Do the same
+    // here.
     const sorted = this.hosts.toSorted((a, b) => (a.view.name < b.view.name ? -1 : 1))
     for (const { view } of sorted) for (const role of view.roles) (members[role] ??= []).push(view.name)
     this.sampler = new Sampler(this.playbookVars, sorted, members)
@@ -174,8 +197,10 @@ export class PlaybookVariables {
   }
 
   /**
-   * Lets expressions read a list or map of a SOPS file under its own name, so that they see members that are added later.
-   * Its present shape is kept only for sampling. Returns false if no SOPS file has the variable, or the name is taken.
+   * Registers a list or map that comes from a SOPS file. Expressions then refer to the variable by name, so they also see members
+   * that the user adds to the file later. Returns false if no SOPS file has the variable, or if its name is taken.
+   * @param shape the current contents. They are used to evaluate expressions during the import, and are not written to the
+   *   playbook.
    */
   noteSopsCollection(name: string, shape: Json): boolean {
     if (!this.#isInSopsFile(name) || this.isInventoryVariable(name)) return false
@@ -186,7 +211,10 @@ export class PlaybookVariables {
     return this.#sopsCollections.has(name)
   }
 
-  /** True if the hosts that have this variable in the playbook are those that have it in the current play. */
+  /**
+   * True if this inventory variable is set on the same hosts for the current play as in the generated playbook.
+   * The two can differ, because an imported playbook in another folder may have its own `group_vars`.
+   */
   hasUsualOwners(name: string): boolean {
     return [...this.inventory].every(
       ([host, values]) =>
@@ -196,7 +224,7 @@ export class PlaybookVariables {
 
   /**
    * Adds a playbook variable and returns its name. If the name is taken, a number is appended.
-   * With `yieldsToHosts`, a name from the inventory does not count as taken, so the inventory's value overrides this one.
+   * @param yieldsToHosts true for a role default. It may share its name with an inventory variable, which then overrides it.
    */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
     rejectOverlongExpressions(value)
@@ -210,7 +238,8 @@ export class PlaybookVariables {
       if (canonicalJson(this.playbookVars[name] ?? null) !== canonicalJson(value)) continue
       const builtin = /^(ansible_|groups$)/.test(base) ? 'builtin' : 'other'
       const kind = yieldsToHosts ? 'default' : (this.givenNames.get(base) ?? builtin)
-      // A default that has got another name than the inventory's variable must not be overridden by it.
+      // If a role default was renamed to avoid an inventory variable, store the new name as its `base`. Otherwise, the role's
+      // file would get the original name back later, and the inventory variable would override the default.
       const keepsName = yieldsToHosts && (this.isInventoryVariable(base) || this.#isSetElsewhere(base))
       this.origins.getOrInsert(name, { base: keepsName ? name : base, kind })
       return name

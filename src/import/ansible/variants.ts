@@ -5,7 +5,10 @@ import { type VariableMap, dependsOnHostOs } from './samples.ts'
 import type { ConvertedStep, ModuleConverter, TaskContext } from './task.ts'
 import { UnsupportedError, MissingFileError } from './unsupported.ts'
 
-/** The steps for one value of a variable module argument, such as 'absent' for `state: "{{ item.state }}"`. */
+/**
+ * If a module argument depends on a variable, as in `state: "{{ item.state }}"`, the task is converted once per possible value.
+ * A variant holds the steps for one such value.
+ */
 export interface Variant {
   /** Argument values that are added to the step names, such as 'absent'. */
   readonly labels: readonly string[]

@@ -1,6 +1,7 @@
 /**
- * A file that Ansible Vault has encrypted is not opened, so it may set any variable. A map of variables notes such a file
- * under the key '*', with the names of those of its variables that rank below the file.
+ * The import never decrypts an Ansible Vault file, so it must assume that the file may set any variable. When such a file is
+ * merged into a map of variables, the map gets a marker under the key '*'. The marker lists the variables that were set before
+ * the file, and that the file may therefore override.
  */
 import type { VariableMap } from './samples.ts'
 
@@ -42,7 +43,10 @@ function listNamesLastSetBeforeVault(earlier: VariableMap, later: VariableMap): 
   return [...notSetAgain, ...(laterVault?.namesSetBefore ?? [])]
 }
 
-/** Returns the encrypted file that has the last word on a variable of this map, if that file sets the variable. */
+/**
+ * Returns the Ansible Vault file that may override a variable. Returns undefined if no such file was merged into `variables`, or
+ * if a readable file has set the variable afterwards.
+ */
 export function findOverridingVault(variables: VariableMap, name: string): string | undefined {
   const vault = findEncryptedFileMarker(variables)
   if (!vault) return undefined
@@ -50,13 +54,16 @@ export function findOverridingVault(variables: VariableMap, name: string): strin
   return isSetAfterVault ? undefined : vault.file
 }
 
-/** A file in SOPS' format that takes the place of a vault. */
+/** A SOPS-encrypted file that the user has created as a replacement for an Ansible Vault file. */
 export interface SopsFile {
   /** Relative to the converted playbook. */
   readonly path: string
   readonly names: readonly string[]
-  /** A file of Ansible's that has the same variables, each as a `!vault` value. */
+  /** The text of a dummy Ansible vars file that has the same variables as the SOPS file, each with a fake `!vault` value. */
   readonly standIn: string
-  /** For each expression that the conversion makes of a secret, the variable that holds it. */
+  /**
+   * Maps each secret reference that the conversion generates, such as `secret("env:TOKEN")`, to its replacement, such as
+   * `vars.token`.
+   */
   readonly variables: ReadonlyMap<string, string>
 }

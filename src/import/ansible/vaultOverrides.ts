@@ -8,13 +8,18 @@ import { UnsupportedError } from './unsupported.ts'
 import { listVarsIncludesWeakestFirst } from './variables.ts'
 import { findOverridingVault } from './vaultFiles.ts'
 
-/** The encrypted files that may override a variable, and the CEL condition under which one of them applies. */
+/**
+ * The Ansible Vault files that may override a variable. `when` is a CEL condition that is true on the hosts where they may do so.
+ */
 export interface VaultOverride {
   readonly files: readonly string[]
   readonly when: string
 }
 
-/** Goes through Ansible's levels of precedence from the top, until a readable file sets the variable. */
+/**
+ * Finds the Ansible Vault files that may override a variable. Searches from the highest precedence to the lowest, and stops at
+ * the first unencrypted definition of the variable.
+ */
 export function findVaultOverride(name: string, scope: Scope): VaultOverride | undefined {
   const { store, vars, defaults, play } = scope.fields
   if (!store.mayBeInVault(name) || isLoginOrBecomeVariable(name)) return undefined
@@ -66,9 +71,10 @@ export function describeVaultOverride(name: string, { files }: VaultOverride): s
 }
 
 /**
- * Returns the secret that the user gives in place of a variable that an encrypted file may set.
- * @param plaintextValue the value that the variable has if no encrypted file sets it
- * @throws UnsupportedError if that value is not a text or a number, since a secret is always a text
+ * The import cannot read Ansible Vault files, so a variable that such a file may set becomes a secret that the user has to
+ * provide in an environment variable. Returns the reference to that secret.
+ * @param plaintextValue the variable's value from unencrypted files
+ * @throws UnsupportedError if that value is a list, map or boolean, because a secret is always a string
  */
 export function replaceVaultVariableBySecret(
   name: string,

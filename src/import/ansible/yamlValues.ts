@@ -28,10 +28,15 @@ function keepAsString(test: RegExp): ScalarTag {
   return { tag: 'tag:yaml.org,2002:str', default: true, test, resolve: text => text }
 }
 
-/** Keep 'y', 'n' and numbers such as 2.0 as strings. Ansible does not read 'y' as a boolean, and it prints 2.0 with the fraction. */
+/**
+ * Keeps 'y', 'n' and numbers such as 2.0 as strings. Unlike the YAML library, Ansible does not read 'y' and 'n' as booleans.
+ * Ansible also prints 2.0 as "2.0", whereas a JavaScript number would print as "2".
+ */
 const keepAsStringTags = [keepAsString(/^[yYnN]$/), keepAsString(/^[-+]?\d+\.0$/)]
 
-/** Numbers to the YAML library, and texts to Ansible: 02:30, 08, 1e3, 1.5e3 and a single dot. */
+/**
+ * The YAML library would parse 02:30, 08, 1e3, 1.5e3 and a lone dot as numbers. Ansible reads them as strings, so do the same.
+ */
 const textTag = keepAsString(
   /^[-+]?(0[\d_]*(:\d+)+|0[\d_]*[89][\d_]*|[\d_]*[eE][-+]?\d+|[\d_]*\.[\d_]*[eE]\d+|\.)$/,
 )
@@ -41,12 +46,14 @@ export interface ParsedYaml {
   readonly value: Json
   /** The YAML document with source positions. Undefined for an empty file. */
   readonly document?: Document
-  /** The text that the positions in `document` refer to. It has the lines of the file. */
+  /**
+   * The text that the positions in `document` refer to. It may have been repaired for parsing, but line numbers match the file.
+   */
   readonly text: string
   readonly lineOf: (path: Path) => number
 }
 
-/** Parses YAML 1.1 as Ansible does, so `yes` is true. With `areTasks`, file modes such as 0644 stay strings. */
+/** Parses YAML 1.1 as Ansible does, so `yes` is true. If `areTasks` is true, file modes such as 0644 stay strings. */
 export function parseAnsibleYaml(written: string, areTasks = false): ParsedYaml | ParseError {
   const asWritten = parseNonPlaybookYaml(written)
   const text = 'message' in asWritten ? relaxYaml(written) : written
