@@ -1,5 +1,6 @@
 /** The data types of a plan. They depend on no other part of runbook and on no specific software such as Docker. */
 
+import type { ContinuationOf } from './continuation.ts'
 import type { ControllerRequest } from './controllerRequest.ts'
 import type { ItemLoop } from './itemLoop.ts'
 import type { KindName } from './names.gen.ts'
@@ -413,21 +414,7 @@ export interface Plan {
   readonly inputs?: { readonly [name: string]: string | number | boolean }
 }
 
-/** What `runbook resume --edited` carries over from the unfinished run into the plan for the edited playbook. */
-export interface Continuation {
-  /** The id of the unfinished run that this plan continues. */
-  readonly run: string
-  /** The id of the original run, before any resume. The hosts store the outputs of `register` steps under this id. */
-  readonly first: string
-  /** The user-written steps that have already finished. The new plan omits them. */
-  readonly finished: readonly StepId[]
-  /** The name of a finished step or group from which the user has asked to run again. */
-  readonly repeatsFrom?: string
-  /** The results of the queries under the playbook's `facts:`. They keep the values that the original run has read. */
-  readonly answers: { readonly [factKey: string]: Json }
-  /** The lists that loops have read, as JSON. */
-  readonly lists?: { readonly [listKey: string]: string }
-}
+export type Continuation = ContinuationOf<StepId, Json>
 
 /** The part of a playbook that `--only` selects. */
 export interface PlanSelection {

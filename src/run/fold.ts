@@ -400,3 +400,7 @@ function getStepAndAssertState(run: Run, id: StepId, event: Event, states: reado
     throw new Error(`event ${event.kind} of ${id} is not valid while the step is ${step.state}`)
   return step
 }
+
+/** True if a step has failed, and all of its `rescue` steps have succeeded since. */
+export const isRescued = ({ rescued }: StepRun, run: Run): boolean =>
+  rescued?.by.every(id => run.steps.get(id)?.state === 'done') === true

@@ -5,7 +5,7 @@
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import { getWork } from '../plan/failing.ts'
 import { type Failure, isKnownToHaveFailed, type Rescue } from './event.ts'
-import type { Run, StepRun } from './fold.ts'
+import type { Run } from './fold.ts'
 
 /** Returns undefined if the failure is one of the run. */
 export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Failure): Rescue | undefined {
@@ -52,10 +52,6 @@ function listStepsCutOff(open: readonly Step[], body: readonly Step[], failed: S
   }
   return new Set(lost.values())
 }
-
-/** True if a step has failed, and all of its `rescue` steps have succeeded since. */
-export const isRescued = ({ rescued }: StepRun, run: Run): boolean =>
-  rescued?.by.every(id => run.steps.get(id)?.state === 'done') === true
 
 /** True if a `rescue` has been decided, and has neither ended nor become part of a cleanup. */
 export function hasOpenRescue({ detours, steps, cleanup }: Run): boolean {

@@ -4,7 +4,7 @@ import { hasLateCondition } from '../plan/actionKinds.ts'
 import { allowsSkip } from '../plan/questions.ts'
 import type { Json, Plan, Step, StepId } from '../plan/step.ts'
 import type { Event } from '../run/event.ts'
-import { isStopFailure, type Run, type StepRun } from '../run/fold.ts'
+import { isRescued, isStopFailure, type Run, type StepRun } from '../run/fold.ts'
 import { sanitizeOutput } from './clean.ts'
 import {
   type Block,
@@ -24,7 +24,6 @@ import {
 } from './failure.ts'
 import { formatDuration, pluralize } from './layout.ts'
 import { isObject } from '../plan/check.ts'
-import { isRescued } from '../run/rescue.ts'
 
 export interface RunRecord {
   /** The command that began the run, such as 'apply'. */

@@ -8,7 +8,7 @@ import { escapeToOneLine } from '../plan/visible.ts'
 import { withoutRegister } from '../plan/wrapped.ts'
 import type { Failure, StepResult, Waiver } from '../run/event.ts'
 import type { Fidelity } from '../run/fidelity.ts'
-import { isWaitingForAnswer, type Run, type StepRun } from '../run/fold.ts'
+import { isRescued, isWaitingForAnswer, type Run, type StepRun } from '../run/fold.ts'
 import { describeWhereRunSpentMostTime } from './criticalPath.ts'
 import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
@@ -20,7 +20,6 @@ import { isMajorityUnknown, formatQuorumRow } from './quorumText.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { WorkflowCommand } from './workflowCommand.ts'
 import { findQuestion, listAnswerFlags } from '../plan/questions.ts'
-import { isRescued } from '../run/rescue.ts'
 
 export interface RunReport {
   readonly plan: Plan

@@ -48,7 +48,9 @@ export function simulateUnknownLists(
   const sources = new Set<string>()
   visitNestedObjects(
     steps.map(({ loop }) => loop?.list),
-    object => void ('argv' in object && sources.add(JSON.stringify(object.argv))),
+    object => {
+      if ('argv' in object) sources.add(JSON.stringify(object.argv))
+    },
   )
   return ({ argv, stdin }, host, { shared }) => {
     if (argv[0] === 'cat' && stdin?.includes(UNKNOWN_OUTPUT)) return exit(0, '[{"when":"[]","seen":{}}]')

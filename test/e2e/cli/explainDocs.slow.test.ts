@@ -55,7 +55,7 @@ it('has a page for every action that a playbook may name in its custom steps', (
   const places = (
     'name hosts before after when risk on onChange retries retryDelaySeconds tags ' +
     'forEach steps rescue always atOnce mayFail drain uses with lockstep register last drainSeconds once ' +
-    'confirm inherit outputs'
+    'confirm inherit outputs maxItems continueAfterRescue'
   ).split(' ')
   const actions = Object.keys(step?.properties ?? {}).filter(key => !places.includes(key))
   expect(actions.length).toBeGreaterThan(8)

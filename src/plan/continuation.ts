@@ -1,0 +1,15 @@
+/** What `runbook resume --edited` carries over from the unfinished run into the plan for the edited playbook. */
+export interface ContinuationOf<StepId, Json> {
+  /** The id of the unfinished run that this plan continues. */
+  readonly run: string
+  /** The id of the original run, before any resume. The hosts store the outputs of `register` steps under this id. */
+  readonly first: string
+  /** The user-written steps that have already finished. The new plan omits them. */
+  readonly finished: readonly StepId[]
+  /** The name of a finished step or group from which the user has asked to run again. */
+  readonly repeatsFrom?: string
+  /** The results of the queries under the playbook's `facts:`. They keep the values that the original run has read. */
+  readonly answers: { readonly [factKey: string]: Json }
+  /** The lists that loops have read, as JSON. */
+  readonly lists?: { readonly [listKey: string]: string }
+}
