@@ -27,6 +27,7 @@ export const suites: { readonly [name: string]: string } = {
   'sim/changes': 'env ALL_CHANGES=1 vitest run test/e2e/changes',
   'sim/faults': 'env RUNS="${RUNS:-200}" vitest run test/simulation/faults --exclude "**/kills.*"',
   'sim/kills': 'env RUNS="${RUNS:-200}" vitest run test/simulation/faults/kills.slow.test.ts',
+  'sim/killed-procedure': 'env KILL_EVERY=1 vitest run procedureKilled',
   'sim/fuzz': 'node test/simulation/fuzz/fuzz.ts',
   'sim/memory': 'node test/simulation/memory/backupMemory.ts',
   'sim/team': 'env RUNBOOK_TEAM_LONG=1 vitest run test/e2e/team',
