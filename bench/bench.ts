@@ -11,6 +11,7 @@ import { benchBackups } from './backups/backups.ts'
 import { benchCluster, whyNoCluster } from './cluster/cluster.ts'
 import { benchCopy } from './copy.ts'
 import { benchHttp } from './http.ts'
+import { benchLoop } from './loop.ts'
 import { benchEveryday } from './everyday.ts'
 import { benchGrowth } from './growth/growth.ts'
 import { removeStaleBridge } from './hosts.ts'
@@ -31,6 +32,7 @@ const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools 
        npm run bench -- look [--only lab,fleet] [--keep-lab] [--builds MAIN.cjs,…]
        npm run bench -- copy [--scale 0.1]
        npm run bench -- http [--scale 0.1]
+       npm run bench -- loop [--scale 0.1]
        npm run bench -- stack
        npm run bench -- stacks [--builds MAIN.cjs]
        npm run bench -- volumes [--only large,tenth,minio,small] [--scale 0.1]
@@ -72,6 +74,7 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
   if (kind === 'cluster') return benchCluster(directory, { rounds, only, sides: tools, builds })
   if (kind === 'look') return benchLook(directory, { rounds, only, builds, keepLab: values['keep-lab'] })
   if (kind === 'http') return benchHttp(directory, rounds, Number(values.scale))
+  if (kind === 'loop') return benchLoop(directory, rounds, Number(values.scale))
   if (kind === 'copy') return benchCopy(directory, rounds, Number(values.scale))
   if (kind === 'stack') return benchStack(directory, rounds)
   if (kind === 'stacks') return benchManyStacks(directory, rounds, builds)
@@ -134,6 +137,7 @@ async function main(): Promise<number> {
       'everyday',
       'copy',
       'http',
+      'loop',
       'growth',
       'cluster',
       'look',

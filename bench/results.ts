@@ -14,6 +14,7 @@ const HEADINGS = [
   'Everyday playbooks',
   'A file between hosts',
   'HTTP requests',
+  'Loops over output',
   'Growth',
   'A whole cluster',
   'A cluster with nothing to do',
