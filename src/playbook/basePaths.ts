@@ -3,7 +3,7 @@ import type { ReadLocal } from './localFile.ts'
 import { type LocatedNode, mapMembers, type Path, withItems } from './placed.ts'
 import { findSchemaAt } from './schemaAt.ts'
 
-/** Keys whose value is a path relative to the playbook, as patterns of key paths without the indexes of lists. */
+/** Matches the playbook keys that hold a path relative to the playbook. List indexes are left out, as in `steps.file.source`. */
 const LOCAL_PATH_KEYS = [
   /^((hosts\..+|roles\.[^.]+)\.)?varsFiles(\.\w+)?$/,
   /^(bundle|bundleStore\.ca|docker\.install\.key|hostsFrom\.file|ucp\.license|stacks\.[^.]+\.files)$/,
@@ -17,7 +17,10 @@ export function isLocalPathKey(keys: string): boolean {
   return LOCAL_PATH_KEYS.some(pattern => pattern.test(keys))
 }
 
-/** Rewrites the relative paths of bases in other folders, so that they name the same files from the playbook's folder. */
+/**
+ * A playbook can extend a base file in another folder, whose relative paths start from that folder. Rewrites those paths so that
+ * they point to the same files when resolved from the playbook's folder.
+ */
 export function rebasePaths(root: LocatedNode, files: PlaybookFiles, read: ReadLocal): LocatedNode {
   const visit = (node: LocatedNode, path: Path): LocatedNode => {
     const { value, items, members } = node
@@ -43,7 +46,10 @@ export function rebasePaths(root: LocatedNode, files: PlaybookFiles, read: ReadL
 /** The reference in `secret("file:key.pem")`. */
 const SECRET_ARGUMENT = /(?<=\bsecret\(\s*(["'])).+?(?=\1\s*\))/g
 
-/** A command runs in the playbook's folder, so those of its arguments that name a file beside the base are rewritten. */
+/**
+ * Rewrites the paths in a base file's secret reference, such as `file:key.pem`, to be relative to the playbook's folder. A `cmd:`
+ * secret runs in the playbook's folder too, so each argument that names a file in the base's `folder` is rewritten.
+ */
 export function rebaseSecret(reference: string, folder: string, read: ReadLocal): string {
   const rebase = (name: string): string => joinUnlessAbsolute(folder, name)
   if (!reference.startsWith('cmd:')) return reference.replace(/(?<=^(?:file|age):).+/s, rebase)

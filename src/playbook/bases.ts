@@ -1,6 +1,7 @@
 /**
- * Reads the chain of files that a playbook extends. Positions are offsets into the texts of all files joined, so a value
- * keeps its file and line through the merge and every later check.
+ * Reads a playbook and the chain of base files that it `extends`.
+ * A source position is an offset into the concatenated text of all these files. That way an error can still name the file and
+ * line of a value after the files have been merged.
  */
 import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { tryDecodeText } from '../plan/encoding.ts'
@@ -10,25 +11,25 @@ import { getNodeAt, type LocatedNode, type Range } from './placed.ts'
 import type { Problem } from './problem.ts'
 import { parseYaml } from './yaml.ts'
 
-/** A playbook's own file, one of its bases, or its inventory. */
+/** One of the YAML files that are merged into a playbook: the playbook itself, a file that it extends, or the `-i` inventory. */
 export interface PlaybookFile {
   /** Path for messages. */
   readonly file: string
-  /** Folder of the file, relative to that of the playbook. */
+  /** The folder that contains this file, relative to the playbook's folder. */
   readonly folder: string
   readonly source: string
   readonly lines: Lines
-  /** Start of this file's text in the joined text. */
+  /** Offset at which this file starts when the texts of all the playbook's files are concatenated. */
   readonly offset: number
   /** Absent if the file is not valid YAML. */
   readonly root?: LocatedNode
   readonly problems: readonly Problem[]
 }
 
-/** The inventory if there is one, then the playbook's own file, then its base, then the base's base. */
+/** A playbook's files, highest precedence first: the inventory (if any), the playbook, the file that it extends, and so on. */
 export type PlaybookFiles = readonly [PlaybookFile, ...PlaybookFile[]]
 
-/** Parses a playbook and its bases. `problem` says why the chain ends early. */
+/** Parses a playbook and the chain of files that it extends. If an `extends` cannot be followed, `problem` says why. */
 export function readPlaybookFiles(
   source: string,
   file: string,
@@ -80,7 +81,7 @@ export function joinSources(files: PlaybookFiles): string {
   return files.map(({ source }) => source).join('\n')
 }
 
-/** Returns the file in which a range of the joined text lies. */
+/** Returns the file that contains a source range. Ranges are offsets into the concatenated text of all the files. */
 export function getFileAt(files: PlaybookFiles, { start }: Range): PlaybookFile {
   return files.findLast(({ offset }) => offset <= start) ?? files[0]
 }

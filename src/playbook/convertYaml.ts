@@ -156,7 +156,7 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
     const help = `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`
     report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
-  // Examples are the version 1.10 and the commit hash 12345e1.
+  // Detect unquoted text that changes when YAML reads it as a number, such as the version 1.10 or the commit hash 12345e1.
   const losesDigits = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
   if (isPlain && typeof value === 'number' && losesDigits) {
     const help = `quote it ('${written}') when each digit counts; write ${String(value)} when not`

@@ -6,41 +6,44 @@ export type CopySpec = NonNullable<Playbook['copy']>
 export interface ClusterAddress {
   readonly address: string
   readonly path: readonly string[]
-  /** Set for an object store, which also serves other buckets, packages and backups. */
+  /** True for the address of an object store such as S3. The same address may also serve other buckets, packages and backups. */
   readonly isObjectStore?: true
 }
 
 /** A share or bucket that a cluster can write to. */
 export interface DataPlace {
-  /** The server's name or address, or the name of a volume's driver. */
+  /** Name or address of the storage server. For a volume that uses a Docker volume plugin, this is 'driver NAME'. */
   readonly server: string
-  /** The folder or bucket on that server. */
+  /** The folder or bucket on the storage server. */
   readonly folder: string
-  /** What leads there, such as 'volume shop_files', and its key in the playbook. */
+  /** Names the part of the playbook that writes here, such as 'volume shop_files'. `path` is the playbook key of that part. */
   readonly subject: string
   readonly path: readonly string[]
-  /** False for a mounted share on which the playbook keeps neither a volume nor images. */
+  /** False for a mounted network share that is not known to hold any volume, registry images or service data. */
   readonly holdsData: boolean
-  /** The volume's folder on the hosts, if a step mounts the share there. */
+  /** If a `mount` step mounts this network share on the hosts: the local path of the data folder that lies on the share. */
   readonly localFolder?: string
-  /** The reference of the secret that opens a bucket. */
+  /** Reference to the secret key or password that gives access to the bucket. */
   readonly secret?: string
 }
 
-/** A stack's client that would have reached the original. */
+/**
+ * A stack's `client` is a test request. In a copy of a cluster, that request may still point at the original cluster. This
+ * describes such a request, which is redirected to the copy or else dropped.
+ */
 export interface ReplacedClient {
   readonly stack: string
   readonly original: string
   readonly host: string
-  /** The same request to the copy. Without it, the stack has no client. */
+  /** The test request, rewritten to go to the copy. If this is absent, the copy's stack gets no test request. */
   readonly request?: string
 }
 
-/** The cluster whose backup is being restored into another, with all that points at it. */
+/** Describes the source cluster while its backup is restored into another cluster: its addresses and where it stores data. */
 export interface Original {
   readonly name: string
   readonly addresses: readonly ClusterAddress[]
   readonly places: readonly DataPlace[]
-  /** The names of the custom steps that the copy has in common with it. */
+  /** Names of the user-defined steps that appear both in the original cluster's playbook and in the copy's playbook. */
   readonly inheritedSteps: readonly string[]
 }

@@ -3,7 +3,7 @@ import type { CustomServiceSection } from './generated/schema.gen.ts'
 import type { Path } from './placed.ts'
 import type { Interpolated } from './steps.ts'
 
-/** The keys of a service that hold a command or a folder. A dot stands between a section and its key. */
+/** The settings under `services:` whose value is a command or a folder. Nested keys are joined with a dot. */
 export type ServiceCommand =
   | 'healthy'
   | 'leader'
@@ -18,12 +18,15 @@ export type ServiceCommand =
 /** A service under `services:` of the playbook or of a step file. Its expressions are not yet evaluated. */
 export interface CustomServiceSpec {
   readonly name: string
-  /** The path of its key. For a step file, the path begins with that of the `uses` step. */
+  /**
+   * Key path of the service's definition, for error messages. If an included step file defines the service, the path starts at
+   * the `uses` step that includes the file.
+   */
   readonly path: Path
   readonly hosts: readonly HostName[]
   /** Names of the systemd units, without `.service`. */
   readonly units: readonly string[]
-  /** Names of packages. A final asterisk stands for any ending. */
+  /** Names of the packages whose upgrade restarts the service. A trailing `*` is a wildcard. */
   readonly packages: readonly string[]
   readonly needs: 'majority' | 'each' | number
   readonly commands: { readonly [key in ServiceCommand]?: Interpolated }
@@ -69,7 +72,10 @@ export function resolveCustomService(
   }
 }
 
-/** Names collide if a step file is used twice. */
+/**
+ * Merges the playbook's services with the services of included step files. On a name clash, the playbook's service wins. A step
+ * file that is included twice declares the same name twice, so the duplicate gets a host name as a suffix.
+ */
 export function mergeCustomServices(
   ofPlaybook: readonly CustomServiceSpec[],
   ofFiles: readonly CustomServiceSpec[],

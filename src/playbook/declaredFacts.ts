@@ -1,4 +1,7 @@
-/** The facts that steps declare: by `register`, or under `facts:` of a step file. */
+/**
+ * Collects the facts (named command outputs that expressions can read) that steps declare with `register`, or that an included
+ * step file declares under `facts:`.
+ */
 import type { HostName } from '../plan/step.ts'
 import { readRegisteredOutput } from '../plan/wrapped.ts'
 import type { CustomStep, FactSpec as WrittenFact } from './generated/schema.gen.ts'
@@ -8,7 +11,7 @@ import type { FactSpec } from './steps.ts'
 
 export interface FactContext {
   readonly playbookName: string
-  /** The playbook's facts, and those that its steps have declared so far. */
+  /** The facts (named command outputs) declared so far: the playbook's `facts:` section, plus any that steps have added. */
   readonly facts: Map<string, WrittenFact & Pick<FactSpec, 'path' | 'prefix' | 'madeOf'>>
   readonly report: ReportFinding
 }
@@ -19,7 +22,10 @@ interface Place {
   readonly isLooped?: boolean
 }
 
-/** Each use of a step file has facts of its own. The fact `free` of the step 'Disk check' is called `disk-check:free`. */
+/**
+ * Returns the prefix for the names under `facts:` in an included step file, so that including the file twice causes no name
+ * clash. For example, `free` in a file included by the step 'Disk check' becomes `disk-check:free`.
+ */
 export function buildFactPrefix(outerPrefix: string, stepName: string): string {
   return `${outerPrefix}${stepName.toLowerCase().replaceAll(/[^\p{L}\p{N}]+/gu, '-')}:`
 }
@@ -45,7 +51,10 @@ export function declareFactsOfFile(
   }
 }
 
-/** `register` declares a fact that reads the step's output after the step. Returns it with the fact's full name. */
+/**
+ * Handles a step's `register` key, which lets later steps read the step's output, by adding a query for that output to `facts`.
+ * Returns the `register` settings with the step file's prefix added to the name, or undefined for a group of steps.
+ */
 export function declareRegisteredFact(
   { register, manual, command, http, steps, outputs, name: after = '' }: CustomStep,
   stepPath: Path,

@@ -10,7 +10,7 @@ export interface Remark {
   readonly original?: string
   /** True if the user must make a decision. The comment is then prefixed with TODO. */
   readonly todo?: true
-  /** True if the import's report has the same text, so that it need not be printed again. */
+  /** True if the import command already prints this text in its report, so that the list of TODOs should not repeat it. */
   readonly isReported?: true
 }
 

@@ -21,7 +21,8 @@ import type { Source } from './sources.ts'
 export function readVariables(file: string, source: Source, path: Path, report: ReportFinding): NamedValues {
   const content = source.root.value as NamedValues
   const { sops: metadata, ...variables } = content
-  // Problems are reported at the entry of `varsFiles`, since a quoted line of the file might show a secret.
+  // Report each problem at the playbook's `varsFiles` entry. An error located in the variable file itself would quote a line of
+  // that file, which might show a secret.
   const reportAt = (keys: Path, problem: string, help: string): void => {
     const { line } = offsetToPosition(source.lines, findHighlightRangeForKeyPath(source.root, keys).start)
     report('RB0229', path, `${file}:${line}: '${keys.join('.')}' ${problem}`, help)
@@ -45,7 +46,10 @@ export function readVariables(file: string, source: Source, path: Path, report: 
 
 const RESTORE_HELP = 'restore the file from version control, and change it only with `sops edit`'
 
-/** Reports ciphertext that is written under `vars`, or in a file that is read as one text. */
+/**
+ * Reports SOPS-encrypted values in places where they would never be decrypted: directly under `vars`, or in a file that is loaded
+ * as a single string.
+ */
 export function reportStrayCiphertext(values: NamedValues, path: Path, report: ReportFinding): void {
   const help = "list the whole SOPS file under 'varsFiles', by its name alone"
   for (const [name, value] of Object.entries(values))
@@ -58,7 +62,10 @@ function findEncryptedName(values: NamedValues): string | undefined {
   return [...indexScalarsByName(values)].find(([, value]) => looksEncrypted(value))?.[0]
 }
 
-/** SOPS leaves empty values plain, and those that the file's rule exempts. Rules by pattern or comment are left to `sops`. */
+/**
+ * True if a SOPS file may contain this value unencrypted. SOPS does not encrypt empty values, or keys that the file's suffix
+ * setting exempts. If the file selects keys by regex or comment instead, we accept the value and let `sops` check it.
+ */
 function mayBePlain(value: Json, keys: Path, metadata: NamedValues): boolean {
   const { unencrypted_suffix: plainSuffix, encrypted_suffix: secretSuffix } = metadata
   const hasSuffix = (suffix: string): boolean => keys.some(key => String(key).endsWith(suffix))

@@ -1,4 +1,4 @@
-/** The keys that only a group or a `uses` step has, and `onChange` on one. */
+/** Reports keys that are invalid without another key (such as `maxItems` without `forEach`), or that cannot be combined. */
 import type { CustomStep } from './generated/schema.gen.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -46,7 +46,7 @@ export function reportMisplacedConfirmation(
     reject("a step under 'rescue' or 'always' cannot have 'confirm'", "put a 'pause' before it")
 }
 
-/** True for an action that has no state of its own to compare. */
+/** True for an action, such as a restart, reboot or plain command, that cannot check whether its work is already done. */
 function actsOnlyWhenTold(action: ActionSpec): boolean {
   if (action.kind === 'service') return action.state !== 'running' && action.state !== 'stopped'
   if (action.kind !== 'command') return action.kind === 'reboot'
@@ -54,8 +54,9 @@ function actsOnlyWhenTold(action: ActionSpec): boolean {
 }
 
 /**
- * Passes a group's `onChange` on to its restarts, reboots and plain commands, which then behave as if they had it themselves.
- * If the group has other steps, it gets a last step, and those run only while that one is pending.
+ * Implements `onChange` on a group of steps. Restarts, reboots and plain commands in the group each get the group's `onChange`.
+ * If the group contains any other kind of step, a "Mark as done" step is appended to the group, and those other steps run only
+ * while "Mark as done" is still pending.
  */
 export function passOnChangeToSteps(group: StepSpec): StepSpec {
   const { name, hosts, onceAmong, before, after, onChange, steps } = group

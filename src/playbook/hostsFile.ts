@@ -16,14 +16,17 @@ import { firstSentence, MINIMAL_PLAYBOOK } from './shape.ts'
 
 type JsonMap = { readonly [key: string]: Json }
 
-/** Hosts by name, each with the keys that a host has in a playbook. */
+/** Maps each host name to its settings, in the same form as under `hosts:` in a playbook. */
 export type InventoryHosts = { readonly [name: HostName]: JsonMap }
 
-/** The part of another tool's file that a playbook uses. The rest may hold secrets, so no message quotes the file. */
+/**
+ * The hosts read from a Terraform output or an Ansible inventory. Other parts of such a file may contain secrets, so error
+ * messages must never quote the file.
+ */
 export interface HostsFile {
   readonly groups: { readonly [name: string]: InventoryHosts }
   readonly warnings: readonly UnlocatedProblem[]
-  /** A document in the file's format that has these hosts and nothing else. */
+  /** A stripped-down copy of the Terraform or Ansible JSON, which contains just the hosts that the playbook uses. */
   readonly withoutSecrets: Json
 }
 
@@ -36,7 +39,7 @@ export class HostsFileError extends Error {
   }
 }
 
-/** The keys of a host that a file may set, each with the variables of Ansible that hold it, the strongest first. */
+/** The host settings that can be imported, each with the Ansible variables that supply it, highest precedence first. */
 const HOST_KEYS: { readonly [key: string]: readonly [string, ...string[]] } = {
   address: ['ansible_ssh_host', 'ansible_host'],
   user: ['ansible_ssh_user', 'ansible_user'],
@@ -99,15 +102,21 @@ function parseDocument(file: string, command: string, read: ReadLocal): JsonMap 
   return document
 }
 
-/** Both tools print the outer braces at the start of a line. */
+/**
+ * True if the text is a valid JSON object with other output around it, such as a warning. To find the object, we rely on
+ * Terraform and Ansible printing its outer braces at the start of a line.
+ */
 function hasTextAroundJson(text: string): boolean {
   const [json = ''] = /^\{(?:.*\}$|[^]*?^\})/m.exec(text) ?? []
   return isObject(tryParseJson(json))
 }
 
-/** Returns undefined if the text only ends too early, or if the parser names no position. */
+/**
+ * Returns the line number of a JSON syntax error. Returns undefined if the text is merely truncated, or if the error from
+ * `JSON.parse` contains no position.
+ */
 function findLineOfJsonError(text: string): number | undefined {
-  // The parser names no position for a comma before the end of a list.
+  // For a trailing comma in an array, the error from `JSON.parse` contains no position, so search for the comma ourselves.
   let position = text.search(/,\s*\]/)
   try {
     JSON.parse(text)
@@ -117,7 +126,7 @@ function findLineOfJsonError(text: string): number | undefined {
   return position >= 0 && position < text.length ? text.slice(0, position).split('\n').length : undefined
 }
 
-/** The parser's message is dropped, because it quotes the text. */
+/** Returns undefined for invalid JSON. The parser's error is discarded because it quotes the input, which may be secret. */
 const tryParseJson = (text: string) => undefinedOnError(() => JSON.parse(text) as Json)
 
 function createKeyError(file: string, key: string, fault: string, help: string): HostsFileError {
@@ -156,14 +165,17 @@ function readTerraformOutputs(document: JsonMap, names: readonly string[], secti
   }
 }
 
-/** A host's entry in a Terraform output. An entry of a list has no name, and `key` is its place. */
+/** One host in a Terraform output. If the output is a list instead of a map, `name` is absent and `key` is the list index. */
 interface OutputEntry {
   readonly key: string
   readonly name?: HostName
   readonly value: Json
 }
 
-/** Splits an output into its hosts. Returns undefined for a text that is no address, since that may be anything. */
+/**
+ * Splits a Terraform output into one entry per host. Returns undefined if the output is a string or list with an item that is not
+ * an IP address or DNS name, because such an output may hold anything.
+ */
 function splitTerraformOutputIntoHosts(output: Json): readonly OutputEntry[] | undefined {
   if (isObject(output)) return Object.entries(output).map(([key, value]) => ({ key, name: key, value }))
   const values = typeof output === 'string' ? (output.match(/[^\s,]+/g) ?? []) : [output].flat()
@@ -189,7 +201,8 @@ function readOutputHost(
   const address = pickAddress(given[usedKey])
   if (Array.isArray(address))
     throw createKeyError(file, place, `has ${address.length} addresses, and needs one`, suggestOutput(output))
-  // Beside a key that the playbook names, the other keys are the other tool's own.
+  // If `hostsFrom.address` names the attribute that holds the address, the remaining attributes are Terraform's own and not
+  // runbook host settings, so ignore them.
   const host = { ...(addressKey === undefined && given), address }
   const hostName = name ?? nameAfterAddress(address)
   const locate = (member?: string): string =>
@@ -199,7 +212,10 @@ function readOutputHost(
 
 const LOOPBACK_OR_LINK_LOCAL = /^(127\.|169\.254\.|::1$|fe80:)/i
 
-/** Some providers list the addresses of all interfaces. Returns the only one that others can reach, or else all of those. */
+/**
+ * Some Terraform providers list the addresses of all of a host's interfaces. Drops the loopback and link-local addresses. Returns
+ * a single address if exactly one remains, and otherwise the remaining list.
+ */
 function pickAddress(value: Json = null): Json {
   if (!Array.isArray(value)) return value
   const addresses = (value as readonly unknown[]).flat(2) as readonly Json[]
@@ -211,7 +227,10 @@ function isIpOrDnsName(value: Json): boolean {
   return typeof value === 'string' && (isIpAddress(value) || /^([a-z\d-]+\.)+[a-z][a-z\d-]*$/i.test(value))
 }
 
-/** Returns a name that does not depend on the host's place in a list, and that can be its hostname. EC2 uses the same form. */
+/**
+ * Derives a name for an unnamed host from its address, such as 'ip-192-0-2-1' (the form that EC2 uses). Unlike a list index, this
+ * name survives reordering, and it is a valid hostname.
+ */
 function nameAfterAddress(address: Json): HostName {
   if (typeof address !== 'string' || address === '') return 'unnamed'
   return isIpAddress(address) ? `ip-${normalizeIp(address).replaceAll(/[.:]/g, '-')}` : address
@@ -223,7 +242,8 @@ function suggestOutput(name: string): string {
 
 function readAnsibleGroups(document: JsonMap, names: readonly string[], file: string): HostsFile {
   const hostvars = asMap(document['_meta'])['hostvars']
-  // With `--export`, variables stay with their groups, and Ansible's precedence would have to be worked out.
+  // `ansible-inventory --export` leaves variables on their groups instead of resolving them for each host. We would have to
+  // reimplement Ansible's variable precedence to read that, so reject such a file.
   if (!isObject(hostvars) || Object.values(document).some(group => 'vars' in asMap(group))) {
     const message = `file '${file}' does not have all variables under '_meta.hostvars'`
     throw new HostsFileError('RB0132', message, 'write it with `ansible-inventory --list`, without --export')
@@ -291,7 +311,7 @@ function isJinjaTemplate(value: Json): boolean {
   return typeof value === 'string' && /\{[{%#]/.test(value)
 }
 
-/** Returns a text, also one that Ansible has marked as not to be evaluated. */
+/** Returns the value if it is a string. Unwraps `{ __ansible_unsafe: … }`, which is how Ansible prints `!unsafe` strings. */
 function unwrapAnsibleText(value: Json | undefined): string | undefined {
   const text = isObject(value) ? value['__ansible_unsafe'] : value
   return typeof text === 'string' ? text : undefined
@@ -314,15 +334,15 @@ function warnOfProxyOptions(
 }
 
 /**
- * Checks a host by the playbook's schema, and returns it without its null values.
- * @param locate returns the place in the file of the host, or of one of its keys
+ * Validates an imported host against the playbook schema, and returns the host with its null values removed.
+ * @param locate returns the key path of the host, or of one of its settings, in the imported file (for error messages)
  */
 function checkHost(name: HostName, given: JsonMap, file: string, locate: (key?: string) => string): JsonMap {
   const keys = Object.keys(HOST_KEYS)
   const unknownKey = Object.keys(given).find(key => !keys.includes(key))
   if (unknownKey !== undefined)
     throw createKeyError(file, locate(unknownKey), 'is an unknown key', suggestName(unknownKey, keys, 'keys'))
-  // Both tools turn numbers into texts, and texts into numbers.
+  // Terraform and Ansible may print a port as a string, or a string as a number, so convert each value to the expected type.
   const coerce = (value: Json, key: string): Json => {
     if (typeof value !== 'string' && typeof value !== 'number') return value
     return key === 'port' && /^\d+$/.test(String(value)) ? Number(value) : String(value)
@@ -344,7 +364,7 @@ function checkHost(name: HostName, given: JsonMap, file: string, locate: (key?: 
   throw createKeyError(file, locate(key), describeRefusedValue(host[key]), `expected: ${expected}`)
 }
 
-/** Says what is wrong with a value without quoting it, since it may be a secret. */
+/** Describes what is wrong with a value. The value itself is left out of the text, because it may be a secret. */
 function describeRefusedValue(value: Json | undefined): string {
   if (value === undefined) return 'is missing'
   if (value === '') return 'is empty'
@@ -357,7 +377,10 @@ const HEX_OR_UUID = /^(?:[\da-f]{32,}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})$
 
 const TOKEN_HELP = "plans show addresses: name an output or a group with the hosts' addresses"
 
-/** True for a token that cannot be a host's name, whose labels have at most 63 characters and begin with no such prefix. */
+/**
+ * True if an address is certainly an access token and not a host name. DNS labels have at most 63 characters, and do not start
+ * with a token prefix such as `ghp_`.
+ */
 function isSurelyToken(text: string): boolean {
   return /^(gh[pousr]|github_pat|dckr_pat)_/.test(text) || (looksLikeToken(text) && /[^.]{64}/.test(text))
 }
@@ -372,7 +395,7 @@ function warnOfTokens(groups: HostsFile['groups'], file: string): readonly Unloc
   return [{ code: 'RB0135', message, help: TOKEN_HELP }]
 }
 
-/** True for a text that the schema takes for a host name, but that is far more likely a secret. */
+/** True if a string that passes as a host address is far more likely to be a secret, such as an API token or a UUID. */
 function looksLikeToken(text: string): boolean {
   return TOKEN_PREFIX.test(text) || HEX_OR_UUID.test(text) || text.split(/[.:_-]/).some(isRandomWord)
 }

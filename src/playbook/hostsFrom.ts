@@ -17,7 +17,7 @@ import type { Problem } from './problem.ts'
 import { BUILT_IN_ROLES } from './references.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
 
-/** The lists of hosts in which a group of the file may stand for its hosts. */
+/** The playbook's host lists in which a group name (from `hostsFrom` or an inventory) may be used in place of host names. */
 export const MEMBER_LISTS = [
   ['ucp', 'managers'],
   ['ucp', 'workers'],
@@ -29,16 +29,16 @@ export const MEMBER_LISTS = [
 ] as const
 
 export interface WithInventoryHosts {
-  /** Absent if the playbook or the file cannot be read. */
+  /** The playbook with the hosts from `hostsFrom` added. Absent if the playbook or the `hostsFrom` file cannot be read. */
   readonly root?: LocatedNode
   readonly problems: readonly Problem[]
-  /** The file's name, and a text for copies of it, which has the hosts and nothing else. */
+  /** The name of the `hostsFrom` file, and its content reduced to just the hosts, so that it can be copied without secrets. */
   readonly hostsFile?: { readonly name: string; readonly withoutSecrets: string }
 }
 
 /**
- * Writes the hosts of `hostsFrom` into a playbook, and replaces groups by their hosts, so that nothing else has to know the file.
- * Added nodes get the position of the file's name, or that of the group's name.
+ * Adds the hosts from the `hostsFrom` file to the playbook's `hosts`, and expands group names into host names, so that later code
+ * need not know about that file. An error about an added value points at the file name or group name in the playbook.
  */
 export function addInventoryHosts(
   root: LocatedNode | undefined,
@@ -69,7 +69,10 @@ export function addInventoryHosts(
   }
 }
 
-/** Returns all hosts of the file, each with its groups as its roles. @throws HostsFileError if a name has two meanings */
+/**
+ * Returns all hosts from the `hostsFrom` file. The groups that a host belongs to become its roles.
+ * @throws HostsFileError if one name is used for two different hosts, or for both a host and a group
+ */
 function mergeGroups(groups: HostsFile['groups'], root: LocatedNode, file: string): InventoryHosts {
   const isHandwrittenHost = (name: string): boolean => {
     const entry = getNodeAt(root, ['hosts', name])
@@ -110,7 +113,7 @@ function appendInventoryHosts(playbook: LocatedNode, inventoryHosts: LocatedNode
   const handwrittenHosts = getNodeAt(playbook, ['hosts'])
   if (handwrittenHosts === undefined || handwrittenHosts.value === null)
     return setMember(playbook, 'hosts', inventoryHosts)
-  // The schema reports a section of another type.
+  // If `hosts` is not a map, leave it unchanged. Schema validation reports the wrong type later.
   if (handwrittenHosts.members === undefined) return playbook
   const allHosts = new Map(handwrittenHosts.members)
   for (const [name, listed] of inventoryHosts.members ?? []) {
@@ -120,7 +123,7 @@ function appendInventoryHosts(playbook: LocatedNode, inventoryHosts: LocatedNode
   return setMember(playbook, 'hosts', withMembers(handwrittenHosts, allHosts))
 }
 
-/** True for an entry under `hosts` that is no machine of its own, but adds keys to a host of the file. */
+/** True for an entry under `hosts` without an `address`. Such an entry adds settings to a host imported by `hostsFrom`. */
 const isAddition = ({ members }: LocatedNode): boolean => members !== undefined && !members.has('address')
 
 function withAdditions(listed: LocatedNode, own: LocatedNode): LocatedNode {
@@ -132,7 +135,7 @@ function withAdditions(listed: LocatedNode, own: LocatedNode): LocatedNode {
   return setMember(host, 'roles', withItems(ownRoles, [...distinct.values()]))
 }
 
-/** Lets the roles of an inventory stand for their hosts in the lists of members, in the inventory's order. */
+/** Expands role names into host names in lists such as `swarm.managers`. The hosts stay in inventory order. */
 export function replaceRolesByHosts(root: LocatedNode): LocatedNode {
   const hosts = getNodeAt(root, ['hosts'])?.members ?? new Map<HostName, never>()
   const declaredRoles = [...(getNodeAt(root, ['roles'])?.members?.keys() ?? [])]
@@ -152,7 +155,7 @@ function replaceGroupsByHosts(
   const [section, list] = [getNodeAt(root, [sectionName]), getNodeAt(root, [sectionName, key])]
   if (section === undefined || list?.items === undefined) return root
   const items = list.items.flatMap(item => {
-    // A replica of DTR may be a map, whose other keys then hold for all hosts of the group.
+    // An item of `dtr.replicas` may be a map such as `{ host: GROUP, … }`. Each host of the group then gets a copy of that map.
     const nameNode = getNodeAt(item, ['host']) ?? item
     const members = typeof nameNode.value === 'string' ? groups.get(nameNode.value) : undefined
     if (members === undefined) return [item]

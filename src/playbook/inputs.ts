@@ -1,4 +1,4 @@
-/** The inputs that a playbook declares. Each is a variable whose value is checked, and that the operator is asked for. */
+/** Resolves a playbook's `inputs`: variables whose values are validated, and for which the operator is prompted. */
 import { setFlagsFromString } from 'node:v8'
 import { ANSWER_TYPE_NAMES, type AnswerValue, parseAnswer } from '../plan/answers.ts'
 import { getOwn } from '../plan/collections.ts'
@@ -15,14 +15,14 @@ export type Input = InputSpec & { readonly name: string }
 export interface InputValues {
   readonly values: { readonly [name: string]: AnswerValue }
   readonly missing: readonly Input[]
-  /** The inputs whose values are only stand-ins: the missing ones, the wrong ones, and those that were left open. */
+  /** The inputs that got a placeholder value, because their value was missing, invalid, or not needed by the command. */
   readonly open: readonly Input[]
 }
 
-/** No command line can contain this character. */
+/** A `--set` value that means "use a placeholder". It cannot clash with a real value, as arguments cannot contain NUL. */
 const LEFT_OPEN = '\0'
 
-/** Returns the assignment with which a command that needs no value for this input loads the playbook. */
+/** Returns a `--set` assignment that gives an input a placeholder, for commands that do not need the input's real value. */
 export const leaveInputOpen = ({ name }: Input): string => `${name}=${LEFT_OPEN}`
 
 export function chooseStandIn({ name, type = 'string', choices }: Input): AnswerValue {
@@ -37,7 +37,10 @@ export function describeExpectedValue({ type = 'string', choices, pattern }: Inp
     : `${ANSWER_TYPE_NAMES[type]} that matches ${pattern}`
 }
 
-/** Returns undefined if the input does not accept this text. A variable's `${{ … }}` would be evaluated, and so is refused. */
+/**
+ * Parses the value of a playbook input, or returns undefined if the value is invalid. Text containing `${{` is rejected, because
+ * inputs become variables, and expressions in variables get evaluated.
+ */
 export function parseInput(text: string, { type = 'string', choices, pattern }: InputSpec) {
   const value = parseAnswer(text, type)
   if (value === undefined || text.includes('${{')) return undefined
@@ -45,14 +48,18 @@ export function parseInput(text: string, { type = 'string', choices, pattern }: 
   return pattern === undefined || compilePattern(pattern)?.test(text) ? value : undefined
 }
 
-/** V8 moves a match that backtracks too much to its linear engine, unless the pattern has back references or look-around. */
+/**
+ * Compiles a user-supplied pattern. To guard against catastrophic backtracking, the flag lets V8 fall back to its linear-time
+ * regex engine. The fallback does not work for patterns with backreferences or lookaround.
+ */
 function compilePattern(pattern: string): RegExp | undefined {
   setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks')
   return undefinedOnError(() => new RegExp(`^(?:${pattern})$`))
 }
 
 /**
- * An input's value comes from `--set`, or else from the variables of all hosts, or else from its default.
+ * Finds the value of each playbook input. Precedence from highest to lowest: `--set`, a playbook-wide variable of the same name,
+ * the input's default.
  * @param given the `--set` assignments
  */
 export function resolveInputs(

@@ -1,4 +1,7 @@
-/** Reads the inventory of `-i`. It is merged like a file that extends the playbook, so its values keep their file and line. */
+/**
+ * Reads the inventory file given with `-i`. The inventory is later merged over the playbook in the same way as a file with
+ * `extends`, so errors about its values still point to the right file and line.
+ */
 import { basename, dirname } from 'node:path'
 import schema from '../../schemas/inventory.schema.json' with { type: 'json' }
 import { tryDecodeText } from '../plan/encoding.ts'
@@ -12,7 +15,7 @@ import { playbookSchema } from './schemaAt.ts'
 const INVENTORY_KEYS = Object.keys(schema.properties)
 const IMPORT_HELP = "if it is Ansible's, `runbook import PLAYBOOK -i INVENTORY` converts it"
 
-/** @param name the inventory's path, relative to the folder of `playbookFile` */
+/** Reads and parses an inventory file. `name` is its path, relative to the folder that contains `playbookFile`. */
 export function readInventoryFile(
   name: string,
   playbookFile: string,
@@ -36,7 +39,7 @@ export function readInventoryFile(
   return fromKeys.length === 0 ? parsed : { ...text, problems: [...problems, ...fromKeys] }
 }
 
-/** Checks the top level. The values are checked after the merge, by the playbook's schema. */
+/** Checks an inventory's top-level keys. Their values are validated later, once the inventory is merged into the playbook. */
 function checkInventoryKeys(root: LocatedNode, file: string): readonly Problem[] {
   const has = (key: string): boolean => getNodeAt(root, [key]) !== undefined
   const range = findHighlightRangeForKeyPath(root, ['inventory'])

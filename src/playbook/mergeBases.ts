@@ -17,10 +17,13 @@ import { findSchemaAt, type SchemaNode } from './schemaAt.ts'
 import { expandShortForms } from './shortForms.ts'
 import { parseYaml } from './yaml.ts'
 
-/** Sections that say which cluster is meant, or which of its machines. */
+/** A playbook never inherits these sections through `extends`, because they identify one particular cluster or its machines. */
 const NEVER_INHERITED_SECTIONS = ['name', 'hosts', 'hostsFrom', 'absent', 'copy']
 
-/** Merges a playbook with its bases. There is no result if a file is broken, or if the playbook lacks its name or hosts. */
+/**
+ * Merges a playbook with the files that it extends. Returns no `root` if any of the files is invalid YAML, or if the extending
+ * playbook lacks a `name` or hosts of its own.
+ */
 export function mergeBases(
   files: PlaybookFiles,
   read: ReadLocal,
@@ -38,13 +41,14 @@ export function mergeBases(
   return { root: rebasePaths(mergeChain(own, files, read), files, read), problems }
 }
 
-/** Merges the files, of which `own` is the first. Paths stay as they were written. */
+/** Merges a playbook (`own`, the first of `files`) with the files that it extends. Relative paths are not rewritten here. */
 export function mergeChain(own: LocatedNode, files: PlaybookFiles, read: ReadLocal): LocatedNode {
   const merged = files.reduceRight<LocatedNode>(
     (inherited, next) => overrideBaseWithFile(inherited, next, read),
     withMembers(own, new Map()),
   )
-  // The playbook's own keys come first, since an error about the whole playbook points at the first key.
+  // An error about the playbook as a whole points at its first key. Put the extending file's keys before the inherited keys, so
+  // that such an error points into the extending file.
   const sections = [...(own.members?.keys() ?? []), ...(merged.members?.keys() ?? [])]
   const members = new Map(
     sections.flatMap(name => [...(merged.members ?? [])].filter(([key]) => key === name)),
@@ -52,7 +56,7 @@ export function mergeChain(own: LocatedNode, files: PlaybookFiles, read: ReadLoc
   return withMembers(merged, members)
 }
 
-/** Lists what a file lacks to be a cluster of its own. A file that lacks something can only be a base. */
+/** Returns which of 'name' and 'hosts' a file lacks. A file that lacks either can only serve as a base for `extends`. */
 export function listMissingOwnSections({ members }: LocatedNode): readonly string[] {
   const hasHosts = members?.has('hosts') === true || members?.has('hostsFrom') === true
   return [...(members?.has('name') ? [] : ['name']), ...(hasHosts ? [] : ['hosts'])]
@@ -67,14 +71,16 @@ function overrideBaseWithFile(base: LocatedNode, file: PlaybookFile, read: ReadL
   )
   const inheritedVars = getNodeAt(inherited, ['vars'])
   if (inheritedVars?.members === undefined) return mergeNodes(inherited, overrides, [])
-  // `vars` wins over `varsFiles`, but a base's `vars` must not win over the files of its environment.
+  // `vars` normally overrides `varsFiles`. But an inherited `vars` entry must not override the extending file's `varsFiles`, so
+  // drop the inherited variables that those files define.
   const remainingVars = withoutMembers(inheritedVars, listNamesInVarsFiles(root, folder, read))
   return mergeNodes(setMember(inherited, 'vars', remainingVars), overrides, [])
 }
 
 function withoutNeverInheritedSections(base: LocatedNode, extendingFile: LocatedNode): LocatedNode {
   const mustStayForNullToDelete = (section: string) => getNodeAt(extendingFile, [section])?.value === null
-  // The original's steps may act on the original's data, wherever they run.
+  // A playbook with `copy:` describes a copy of another cluster. It must not inherit that cluster's steps, because they might
+  // modify the original's data even when run from the copy's hosts.
   const ofOriginal = getNodeAt(extendingFile, ['copy'])?.members ? ['steps'] : []
   const dropped = [...NEVER_INHERITED_SECTIONS, ...ofOriginal].filter(
     section => !mustStayForNullToDelete(section),
@@ -82,7 +88,10 @@ function withoutNeverInheritedSections(base: LocatedNode, extendingFile: Located
   return withoutMembers(base, dropped)
 }
 
-/** A copy inherits `swarm.nodes` only for the hosts that it has too, so it stays valid when its original's hosts are renamed. */
+/**
+ * When a playbook with `copy:` extends the original cluster's playbook, drops the inherited `swarm.nodes` entries for hosts that
+ * the copy does not have. That way the copy stays valid when the original's hosts are renamed.
+ */
 function withoutNodesOfOtherHosts(base: LocatedNode, own: LocatedNode): readonly [LocatedNode, LocatedNode] {
   const hosts = getNodeAt(own, ['hosts'])?.members
   if (!hosts || !getNodeAt(own, ['copy']) || getNodeAt(own, ['hostsFrom'])) return [base, own]
@@ -107,7 +116,7 @@ export function mergeNodes(base: LocatedNode | undefined, own: LocatedNode, path
   if (areMutuallyExclusive(base, own, path)) return own
   const members = new Map(base.members)
   for (const [name, { key, node }] of own.members) {
-    // Under `vars`, null asks for `--set`.
+    // `null` normally removes an inherited key. Under `vars` it instead means that the value must be given with `--set`.
     const isRemoval = isExplicitNull(key, node) && !path.includes('vars')
     if (isRemoval && members.has(name)) members.delete(name)
     else members.set(name, { key, node: mergeNodes(members.get(name)?.node, node, [...path, name]) })
@@ -115,7 +124,7 @@ export function mergeNodes(base: LocatedNode | undefined, own: LocatedNode, path
   return withMembers(own, members)
 }
 
-/** A key without any value is null too, but is more likely an oversight. */
+/** True if null is spelled out, as in `key: null`. YAML also reads a bare `key:` as null, but that is more likely a mistake. */
 export function isExplicitNull(key: LocatedNode['range'], { value, range }: LocatedNode): boolean {
   return value === null && range.end > range.start && range.start !== key.start
 }

@@ -23,24 +23,30 @@ import {
 import type { Problem } from './problem.ts'
 import { expandShortForms } from './shortForms.ts'
 
-/** Sections that name machines. Only the inventory may have them, so that a forgotten `-i` reaches no host. */
+/**
+ * A playbook that is used with an inventory may not have these sections, because they name machines. That way, a user who forgets
+ * `-i` gets an error instead of a run on the wrong hosts.
+ */
 const MACHINE_SECTIONS = ['hosts', 'hostsFrom', 'absent', 'copy']
-/** A playbook with one of these declares a cluster. Any other has only steps. */
+/** A playbook with any of these sections describes a cluster. A playbook without them is just a list of steps. */
 const CLUSTER_SECTIONS = 'docker ucp swarm dtr registry loadBalancer stacks services backup'.split(' ')
-/** All that a playbook of steps takes from an inventory, so that a procedure does not apply the cluster's sections. */
+/**
+ * The sections that a steps-only playbook takes from an inventory. Cluster sections such as `swarm` are left out, so that running
+ * a few steps does not also reconfigure the cluster.
+ */
 const HOST_SECTIONS = ['accept', 'name', 'notify', 'ssh', 'hosts', 'hostsFrom', 'roles', 'vars', 'varsFiles']
 
 export const declaresCluster = (sections: readonly string[]): boolean =>
   sections.some(section => CLUSTER_SECTIONS.includes(section))
 
 interface MergeContext {
-  /** The inventory's folder, relative to that of the playbook. */
+  /** The folder that contains the inventory file, relative to the playbook's folder. */
   readonly folder: string
   readonly read: ReadLocal
   readonly problems: Problem[]
 }
 
-/** Merges an inventory over a playbook and its bases. There is no result if a file is broken. */
+/** Merges an inventory over a playbook and the files that the playbook extends. Returns no `root` if a file is invalid. */
 export function mergeInventory(
   inventory: PlaybookFile,
   files: PlaybookFiles,
@@ -48,7 +54,7 @@ export function mergeInventory(
 ): { readonly root?: LocatedNode; readonly problems: readonly Problem[] } {
   const [{ root: own, file }] = files
   if (!own || !inventory.root || files.some(({ root }) => root === undefined)) return { problems: [] }
-  // The schema says what a playbook is.
+  // If the playbook is not a YAML map, there is nothing to merge. Schema validation reports the error later.
   if (own.members === undefined) return { root: own, problems: [] }
   const problems = MACHINE_SECTIONS.filter(key => own.members?.has(key)).map((key): Problem => ({
     code: 'RB0251',
@@ -60,7 +66,8 @@ export function mergeInventory(
   const playbook = mergeChain(own, files, read)
   const overrides = pickSectionsFor(playbook, withoutEmptySections(expandShortForms(inventory.root)))
   const context = { folder: inventory.folder, read, problems }
-  // The original's steps may act on the original's data, wherever they run.
+  // An inventory with `copy:` describes a copy of another cluster. Drop the playbook's steps, because they might modify the
+  // original's data even when run from the copy's hosts.
   const inherited = getNodeAt(overrides, ['copy']) ? withoutMembers(playbook, ['steps']) : playbook
   const merged = mergeSection(inherited, withoutNeedlessRemovals(overrides, playbook), context)
   const accepted = [playbook, overrides].flatMap(one => getNodeAt(one, ['accept'])?.items ?? [])
@@ -71,7 +78,10 @@ export function mergeInventory(
   return { root: rebasePaths(root, [inventory, ...files], read), problems }
 }
 
-/** A playbook of steps keeps its own name, under which the hosts note its pending handlers apart from those of other playbooks. */
+/**
+ * Returns the inventory sections that apply to this playbook. A steps-only playbook keeps its own `name`, because hosts store
+ * pending `onChange` handlers under that name, and the handlers of different playbooks must not get mixed up.
+ */
 function pickSectionsFor(playbook: LocatedNode, inventory: LocatedNode): LocatedNode {
   const sections = [...(playbook.members?.keys() ?? [])]
   if (declaresCluster(sections)) return withoutMembers(inventory, ['inventory'])
@@ -79,7 +89,10 @@ function pickSectionsFor(playbook: LocatedNode, inventory: LocatedNode): Located
   return withoutMembers(inventory, sections.includes('name') ? [...ofCluster, 'name'] : ofCluster)
 }
 
-/** Several playbooks use one inventory, so `null` may remove a key that this playbook does not have. */
+/**
+ * In an inventory, `key: null` removes that key from the playbook. Several playbooks can share one inventory, so this playbook
+ * may not have the key at all. Drops such null entries.
+ */
 function withoutNeedlessRemovals(own: LocatedNode, base: LocatedNode | undefined): LocatedNode {
   if (own.members === undefined) return own
   const needless = [...own.members]
@@ -90,7 +103,7 @@ function withoutNeedlessRemovals(own: LocatedNode, base: LocatedNode | undefined
   )
 }
 
-/** A key whose entries were all deleted or commented out says nothing. */
+/** Drops sections such as `vars:` that are empty, which happens when a user deletes or comments out all their entries. */
 function withoutEmptySections(section: LocatedNode): LocatedNode {
   if (section.members === undefined) return section
   const emptyKeys = ['ssh', 'roles', 'vars', 'varsFiles'].filter(name => {
@@ -114,7 +127,10 @@ function mergeRoles(base: LocatedNode | undefined, own: LocatedNode | undefined,
   return withMembers(own, new Map([...base.members, ...(merged.members ?? [])]))
 }
 
-/** Merges the top level or a role. The variable files of both count, and each variable of the inventory replaces the playbook's. */
+/**
+ * Merges the inventory over the playbook, either at the top level or within one role. The two `varsFiles` lists are concatenated,
+ * and an inventory variable replaces the playbook variable of the same name.
+ */
 function mergeSection(base: LocatedNode, own: LocatedNode, context: MergeContext): LocatedNode {
   const baseVars = getNodeAt(base, ['vars'])
   const ownNames = [
@@ -129,7 +145,10 @@ function mergeSection(base: LocatedNode, own: LocatedNode, context: MergeContext
   return setMember(merged, 'varsFiles', withItems(ownFiles, [...baseFiles.items, ...ownFiles.items]))
 }
 
-/** A file that is chosen for each host cannot replace a value under `vars`, which other hosts may still need. */
+/**
+ * Reports playbook `vars` that would hide a value from one of the inventory's per-host files, such as `${{ host.name }}.yml`. We
+ * cannot simply drop the playbook's value, because hosts whose file lacks the variable may still need it.
+ */
 function checkHiddenVariables(defaults: LocatedNode, own: LocatedNode, { folder, read }: MergeContext) {
   const chosenFiles = (getNodeAt(own, ['varsFiles'])?.items ?? [])
     .flatMap(entry => entry.items ?? [entry])

@@ -3,7 +3,7 @@ import type { Playbook } from './generated/schema.gen.ts'
 type Written = NonNullable<Playbook['notify']>
 type Secret = { readonly secret: string }
 
-/** The targets of notices. Their URLs are secrets like those of any setting, so they may name a variable. */
+/** Where to send notifications. The URLs are secrets, and like any secret setting they may refer to a variable. */
 export interface NotifySpec extends Omit<Written, 'webhook' | 'mail'> {
   readonly webhook?: Secret
   readonly mail?: Omit<NonNullable<Written['mail']>, 'server'>

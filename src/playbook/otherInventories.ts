@@ -1,4 +1,7 @@
-/** Compares an inventory with its neighbours. A new environment begins as a copy of another, in which a line is easily missed. */
+/**
+ * Checks that an inventory shares no machines, name or addresses with neighbouring inventory files. Users create a new
+ * environment by copying an existing inventory, and can easily forget to change a line.
+ */
 import { createFinding, type Finding } from '../findings/finding.ts'
 import { readPlaybookFiles } from './bases.ts'
 import { readInventoryFile } from './inventoryFile.ts'
@@ -7,7 +10,10 @@ import { declaresCluster, mergeInventory } from './mergeInventory.ts'
 import { getNodeAt, type LocatedNode } from './placed.ts'
 import { ADDRESS_KEYS, getText, isOnlyJumpHost, listSshRoutes } from './separation.ts'
 
-/** The names of inventories are relative to the playbook's folder. A neighbour that is broken is no environment yet. */
+/**
+ * Reports what `inventory` has in common with the other inventory files in `neighbours`. Files that cannot be loaded are skipped.
+ * All inventory paths are relative to the playbook's folder.
+ */
 export function checkOtherInventories(
   playbook: { readonly source: string; readonly file: string; readonly read: ReadLocal },
   inventory: string,
@@ -36,7 +42,7 @@ function compareEnvironments(own: LocatedNode, other: LocatedNode, otherName: st
   const members = common.filter(({ host }) => !isOnlyJumpHost(own, host))
   const name = getText(own, 'name')
   const hasSameName = name !== undefined && name === getText(other, 'name')
-  // One has all machines of the other, as does a selection of its hosts.
+  // Two inventories with the same name describe the same environment if one lists a subset of the other's machines.
   const isSameEnvironment =
     hasSameName && members.length > 0 && common.length >= Math.min(machines.length, otherMachines.length)
   if (isSameEnvironment) return []
@@ -59,7 +65,8 @@ function compareEnvironments(own: LocatedNode, other: LocatedNode, otherName: st
 }
 
 function checkSharedAddresses(own: LocatedNode, other: LocatedNode, otherName: string): readonly Finding[] {
-  // A copy may answer to its original's names, since it is cut off from it.
+  // A cluster with `copy:` is isolated from the original cluster, so it may reuse the original's URLs and host names. Storage and
+  // backup locations must still differ.
   const hasCopy = [own, other].some(root => getNodeAt(root, ['copy']) !== undefined)
   const groups = ADDRESS_KEYS.filter(([key = '']) => !hasCopy || /^(storage|backup)\./.test(key))
   return groups.flatMap(group => {

@@ -66,7 +66,7 @@ export function mapMembers(
   return withMembers(map, members)
 }
 
-/** Gives a value, and all values within it, one position. */
+/** Wraps a plain value as a YAML node. The node and all its descendants get the same source range. */
 export function toNodeAtRange(value: unknown, range: Range): LocatedNode {
   if (Array.isArray(value)) return { value, range, items: value.map(item => toNodeAtRange(item, range)) }
   if (typeof value !== 'object' || value === null) return { value, range }

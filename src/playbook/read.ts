@@ -67,12 +67,15 @@ export interface LoadedPlaybook {
   readonly digest?: Digest
   /** Git repositories from which the playbook includes steps. Absent if the playbook has syntax or schema errors. */
   readonly gitSources?: readonly GitSource[]
-  /** Paths of the files that the playbook extends, the nearest first. Absent if it has syntax or schema errors. */
+  /** Paths of the files that the playbook extends, nearest first. Absent if the playbook has syntax or schema errors. */
   readonly bases?: readonly string[]
-  /** The declared inputs that have no value. Each is an error. */
+  /** The entries under `inputs:` for which no value was given. Each of them is also reported as an error. */
   readonly missingInputs?: readonly Input[]
   readonly hostsFile?: WithInventoryHosts['hostsFile']
-  /** The playbook as written, merged with its bases, with long forms and all hosts. Present only if there are no errors. */
+  /**
+   * The playbook before defaults and roles are resolved, but with `extends` merged, shorthand syntax expanded and imported hosts
+   * added. Present only if there are no errors.
+   */
   readonly written?: Playbook
   /** Adds this playbook's line numbers to errors and warnings that are found later, such as during planning. */
   readonly locateFindings: (findings: readonly Finding[]) => readonly Diagnostic[]
@@ -172,7 +175,7 @@ export function readPlaybook(
       }),
     )
   const isReadable = !hasErrors(placed)
-  // Nobody is asked for the inputs of an unreadable playbook, so their lack of values is only a consequence.
+  // If the playbook has syntax or schema errors, the user is never prompted for its inputs. So do not report them as missing.
   const isUnaskedInput = ({ path: [section, name] }: Finding): boolean =>
     !isReadable && section === 'inputs' && inputs.missing.some(input => input.name === name)
   const isFollowUp = (finding: Finding): boolean =>
@@ -212,8 +215,8 @@ export function readPlaybook(
 }
 
 /**
- * True if a finding may be about a setting that is only misspelt, so that its advice would mislead.
- * The key that ends or accepts a risk may lie in any section.
+ * True if an error or warning may just be the result of a misspelt key, in which case its advice would mislead. Errors that flag
+ * a risky setup always count, because the misspelt key that would fix or accept the risk could be in any section.
  */
 function mayFollowFromSchemaError(finding: Finding, { problems, maybeMisspelt = [] }: Shape): boolean {
   if (problems.length === 0) return false
@@ -225,7 +228,7 @@ function mayFollowFromSchemaError(finding: Finding, { problems, maybeMisspelt = 
   )
 }
 
-/** True if a finding rejects the made-up text that stands for an input without a value. */
+/** An input without a value gets a made-up placeholder string. True if an error or warning is caused by such a placeholder. */
 function isAboutStandIn({ path, message }: Finding, open: readonly Input[]): boolean {
   const madeUp = open
     .filter(({ type = 'string', choices }) => type === 'string' && !choices)
@@ -357,7 +360,8 @@ export function readFileKind(path: string): 'runbook' | 'drill' | 'inventory' | 
   const text = readText(path)
   if (typeof text !== 'string') return undefined
   const hasKey = (key: string): boolean => new RegExp(`^["']?${key}["']?[ \\t]*:`, 'm').test(text)
-  // An environment may inherit its version key. Other tools have `extends` too, but no hosts beside it.
+  // A playbook with `extends` may inherit the `runbook:` version key instead of having its own. Other tools' YAML files also use
+  // `extends`, so require a `hosts` or `hostsFrom` key as well.
   const isEnvironment = hasKey('extends') && hasKey('hosts(From)?')
   const isInventory = /^["']?inventory["']?[ \t]*:[ \t]*\d/m.test(text) && hasKey('hosts(From)?')
   return isEnvironment

@@ -51,13 +51,13 @@ export function validateHostReferences(playbook: Playbook, report: ReportFinding
   reportUnusedHosts(playbook, references, report)
 }
 
-/** True if both paths lead into one list of hosts. The managers, workers and replicas of a cluster count as one list. */
+/** True if both key paths point into the same host list. A cluster's managers, workers and DTR replicas count as one list. */
 function areInSameHostList(...paths: readonly Path[]): boolean {
   const [one, other] = paths.map(([section]) => (section === 'dtr' ? 'ucp' : section))
   return one === other && paths.every(([_section, _list, index]) => typeof index === 'number')
 }
 
-/** Says what to do about an unknown host. Names that are `listed` beside it already cannot be what was meant. */
+/** Returns help text for an unknown host name. Hosts that are already in the same list (`listed`) are never suggested. */
 export function suggestHost(host: string, names: readonly string[], listed: readonly string[]): string {
   const free = names.filter(name => !listed.includes(name))
   const add = `add '${host}' under 'hosts'`

@@ -1,7 +1,7 @@
 import { deriveReplicaId } from '../plan/machine.ts'
 import type { HostName } from '../plan/step.ts'
 
-/** Returns each DTR replica's id: the playbook's, or else a default that no other replica has. */
+/** Returns the id of each DTR replica. A replica without an id in the playbook gets a generated id that is not yet in use. */
 export function assignReplicaIds(
   playbook: string,
   replicas: readonly { readonly host: HostName; readonly id?: string }[],

@@ -158,7 +158,7 @@ function resolveRoles({
     ...(registry !== undefined && { registry: unique(registry.hosts) }),
     loadBalancer: hasOwnBalancers ? unique(loadBalancer.hosts) : [],
   }
-  // An empty entry declares a role that has no host in this environment.
+  // An empty entry under `roles:` declares a role that may have no hosts in this environment.
   const declared = Object.keys(sections).filter(role => Object.keys(sections[role] ?? {}).length === 0)
   const hostsByRole = new Map(declared.map(role => [role, new Set<HostName>()]))
   for (const [name, host] of Object.entries(hosts))

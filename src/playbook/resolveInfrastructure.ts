@@ -72,7 +72,8 @@ export function buildLoadBalancerSpec(
     const port = frontend.port ?? (isHttpsTaken ? fallbackPort : 443)
     return { bind, name, port, ...(servedBy && { servedBy }) }
   }
-  // A registry's port is part of the name of every image, so UCP makes way.
+  // If a registry and UCP both want port 443 on one address, UCP moves to 8443. The registry keeps 443, because any other port
+  // would become part of every image name.
   const { ucp, dtr, registry } = section
   const frontends = {
     ...(ucp !== undefined && { ucp: resolveFrontend(ucp, 8443, dtr, registry) }),

@@ -12,7 +12,10 @@ import type { Path } from './placed.ts'
 import type { ReportFinding, UnlocatedProblem } from './problem.ts'
 import type { NamedFile, StackSpec } from './stacks.ts'
 
-/** Loads the stacks' Compose files and the files that they name. The product's rules say whether Docker takes them. */
+/**
+ * Loads each stack's Compose files, and the env files and configs that they refer to. Whether Docker would accept these files is
+ * checked later.
+ */
 export function resolveStacks(
   stacks: NonNullable<Playbook['stacks']>,
   vars: NamedValues,
@@ -92,7 +95,10 @@ const parseLeniently = cacheByText((text): unknown =>
   parse(text, { merge: true, uniqueKeys: false, maxAliasCount: 10_000, logLevel: 'silent' }),
 )
 
-/** Lists the paths of a Compose file's `env_file`s, and those of its configs. A file that Docker refuses may give none. */
+/**
+ * Returns two lists for a Compose file: the paths under `env_file`, and the paths of its configs. An invalid Compose file may
+ * yield no paths.
+ */
 function listNamedPaths(text: string, variables: StackSpec['variables']): readonly string[][] {
   const listMembers = (section: unknown, key: string): unknown[] =>
     Object.values(isObject(section) ? section : {}).flatMap(one => (isObject(one) ? one[key] : []))
@@ -119,7 +125,7 @@ function listNamedPaths(text: string, variables: StackSpec['variables']): readon
   }
 }
 
-/** Reads UTF-8. UTF-16 is converted, except in a config, which a container must get byte for byte. */
+/** Reads a UTF-8 or UTF-16 text file. A swarm config must be UTF-8, because containers must receive its bytes unconverted. */
 function readTextFile(
   file: string,
   read: ReadLocal,
@@ -140,7 +146,7 @@ function readTextFile(
     return isUtf8(bytes) ? { ...pinned, text: bytes.toString() } : refuse(`file '${file}' is not UTF-8 text`)
   const text = tryDecodeText(bytes, `file '${file}'`)
   if (typeof text === 'string') return { ...pinned, text }
-  // A wrong letter in a comment changes no service.
+  // Tolerate invalid UTF-8 that occurs just in the comments of a Compose file, because comments do not affect the services.
   const isOnlyInComments =
     kind === 'compose' && !/[\0\uFFFD]/.test(text.garbledText.replace(/(^|\s)#.*/g, ''))
   return isOnlyInComments ? { ...pinned, text: text.garbledText } : refuse(text.message)

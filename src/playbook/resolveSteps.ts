@@ -36,9 +36,9 @@ interface StepContext extends LocalFileAccess, FactContext {
   readonly sources: Sources
   readonly hostNames: readonly HostName[]
   readonly roles: { readonly [role: string]: readonly HostName[] }
-  /** Number of steps resolved so far. Files that include each other several times multiply it. */
+  /** Number of steps resolved so far, to enforce a limit. Nested includes of step files can make this number grow very fast. */
   readonly resolved: { count: number }
-  /** The services of the step files so far. */
+  /** The `services:` entries collected so far from included step files. */
   readonly services: CustomServiceSpec[]
 }
 
@@ -81,8 +81,8 @@ export function createStepContext(
     const named = findExistingFilesByFillingPathTemplate(name, values, read).filter(
       file => read(file) === 'too big' || inspectLocalFile(file, 'text', read).problem === undefined,
     )
-    // Expressions normally act as wildcards. But a path that is only `${{ … }}` would match every file, so prefer the guessed
-    // files.
+    // Expressions in a path normally act as wildcards. But a path that consists of just `${{ … }}` would match every file, so for
+    // such a path use the files guessed above, if there are any.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }
@@ -105,7 +105,7 @@ export function createStepContext(
   }
 }
 
-/** Resolves the playbook's steps, and adds the services of their step files to the context. */
+/** Resolves the playbook's steps. As a side effect, adds the `services:` of included step files to `context.services`. */
 export function resolveSteps(
   { steps = [] }: Playbook,
   context: StepContext,
@@ -127,7 +127,7 @@ export function resolveSteps(
   })
 }
 
-/** Resolves the playbook's services, and merges them with those that `resolveSteps` has added to the context. */
+/** Resolves the playbook's `services:`, and merges in the services of included step files. Call `resolveSteps` first. */
 export function resolveAllServices(
   { services }: Playbook,
   context: StepContext,
@@ -135,7 +135,7 @@ export function resolveAllServices(
   return mergeCustomServices(resolveServices(services, [], context.hostNames, context), context.services)
 }
 
-/** @param hosts the hosts on which the steps beside these services may run */
+/** Resolves a `services:` section. Each service is limited to `hosts`, the hosts on which the file that declares it may run. */
 function resolveServices(
   sections: Playbook['services'] = {},
   parentPath: Path,
@@ -151,7 +151,7 @@ function resolveServices(
 
 type InheritedSettings = Pick<StepSpec, 'hosts' | 'onceAmong' | 'before' | 'after'> & {
   readonly group?: string
-  /** The variables that `hosts` can name. */
+  /** The variables that a `${{ vars.NAME }}` expression in a step's `hosts` key can refer to. */
   readonly vars: NamedValues
   readonly isLooped?: boolean
   readonly factPrefix: string
@@ -159,7 +159,10 @@ type InheritedSettings = Pick<StepSpec, 'hosts' | 'onceAmong' | 'before' | 'afte
   readonly within: readonly string[]
   /** True for the steps under `rescue` or `always`, at any depth. */
   readonly isCleanup?: true
-  /** True in a step file that has no place of its own, and whose steps are not run as one batch. */
+  /**
+   * True if steps in this included file may use `after: services`. That is not allowed if the step that includes the file has a
+   * key that positions or batches the file's steps as a whole, such as `before`, `after` or `atOnce`.
+   */
   readonly mayFollowServices?: boolean
 }
 
@@ -287,11 +290,14 @@ function resolveStep(
   })
 }
 
-/** Many steps choose among the same list of hosts. */
+/** Caches each host list as a Set, because many steps filter their hosts against the same list. */
 const hostSets = new WeakMap<readonly HostName[], ReadonlySet<HostName>>()
 const toSet = (hosts: readonly HostName[]) => hostSets.getOrInsertComputed(hosts, () => new Set(hosts))
 
-/** Inside a group with `once`, a step runs on the group's one host, and remembers on which others it could. */
+/**
+ * Returns the hosts on which a step runs. With `once` on the step or on its group, the step runs on a single host, and
+ * `onceAmong` lists all the hosts that were eligible.
+ */
 function selectHosts(
   step: CustomStep,
   path: Path,
@@ -307,7 +313,7 @@ function selectHosts(
         )
   if (inherited.onceAmong)
     return { hosts: possible.filter(host => inherited.hosts.includes(host)), onceAmong: possible }
-  // All hosts read the evidence of a manual step from the one host that keeps it.
+  // A `manual` step with `register` prompts just once. One host stores the operator's answer, and all hosts read it from there.
   const isOnce = step.once === true || (step.manual !== undefined && step.register !== undefined)
   if (isOnce && step.once !== true && step.when !== undefined && possible.length > 1)
     context.report(
@@ -319,7 +325,7 @@ function selectHosts(
   return isOnce ? { hosts: possible.slice(0, 1), onceAmong: possible } : { hosts: possible }
 }
 
-/** Replaces `${{ vars.NAME }}` by the variable's value. Anything else stays as it is. */
+/** If the whole value is `${{ vars.NAME }}`, returns that variable's value. Any other value is returned unchanged. */
 function lookUpVariable(written: Json, vars: NamedValues): Json {
   const [, path] = (typeof written === 'string' && /^\$\{\{\s*vars\.([\w.]+)\s*\}\}$/.exec(written)) || []
   const getMember = (value: Json | undefined, key: string) =>

@@ -7,9 +7,9 @@ export interface ResticSpec {
   readonly options: readonly string[]
   /** False for an append-only repository. */
   readonly mayDelete: boolean
-  /** Folder on the hosts for restic's cache and runbook's notes. */
+  /** Folder on the hosts for restic's cache and for runbook's own files about the restic repository. */
   readonly folder: string
-  /** The executable for hosts whose distribution has none that is new enough. `bytes` is absent if the file is missing. */
+  /** A restic binary for hosts whose distribution has no recent enough package. `bytes` is undefined if the file is missing. */
   readonly program?: { readonly sha256: string } & (
     | { readonly url: string }
     | { readonly file: string; readonly bytes: number | undefined }

@@ -10,11 +10,14 @@ import type { Topology } from './topology.ts'
 
 const VARIABLE = /^\$\{\{ *vars\.([\w.]+) *\}\}$/
 const SECRET_CALL = /^\$\{\{ *secret\((["'])(env:\w+|(?:file|age|cmd|prompt):[^\\]+?)\1\) *\}\}$/
-/** These sections have the user's own data, in which the key `secret` means nothing. */
+/** These sections hold user-defined data. A key named `secret` in them is ordinary data, not a reference to a secret. */
 const FREE_SECTIONS = ['vars', 'hostVars', 'facts', 'steps', 'services']
 const MAX_ALIASES = 10
 
-/** Where a setting such as `sudoPassword` names a variable, puts the reference of that variable's secret in its place. */
+/**
+ * A secret setting may refer to a variable, as in `sudoPassword: ${{ vars.pw }}`. Replaces each such expression with the secret
+ * reference that the variable holds, such as `env:PW`.
+ */
 export function withSecretsOfVariables(topology: Topology, report: ReportFinding): Topology {
   const { vars = {}, hostVars = {} } = topology
   const reported = new Set<string>()

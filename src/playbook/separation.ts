@@ -1,11 +1,17 @@
-/** The checks that keep an environment away from the cluster of its base, and from the other environments. */
+/**
+ * Checks that a playbook does not accidentally share machines or addresses with the playbook that it extends, or with another
+ * environment.
+ */
 import { basename, dirname, resolve } from 'node:path'
 import { getFileAt, type PlaybookFile, type PlaybookFiles } from './bases.ts'
 import { MEMBER_LISTS } from './hostsFrom.ts'
 import { findHighlightRangeForKeyPath, getNodeAt, type LocatedNode, type Path } from './placed.ts'
 import type { Problem } from './problem.ts'
 
-/** Places outside the hosts that a cluster writes to or answers at. One key of each group must be the environment's own. */
+/**
+ * Playbook keys that hold a cluster's external addresses, such as its storage, URLs and backup location. Two environments must
+ * not share these, so each environment must set at least one key of each inner list itself.
+ */
 export const ADDRESS_KEYS = [
   ['storage.url'],
   ['storage.bucket', 'storage.container', 'storage.rootDirectory'],
@@ -26,7 +32,7 @@ export const ADDRESS_KEYS = [
   ['backup.images.snapshot.restore'],
 ]
 
-/** Reports each address of the merged playbook that only a base names. */
+/** Reports external addresses, such as the storage URL, that an environment inherits instead of setting them itself. */
 export function checkInheritedAddresses(merged: LocatedNode, files: PlaybookFiles): readonly Problem[] {
   const [own] = files
   return ADDRESS_KEYS.flatMap((group): readonly Problem[] => {
@@ -46,7 +52,7 @@ export function checkInheritedAddresses(merged: LocatedNode, files: PlaybookFile
   })
 }
 
-/** Reports the name and the machines that the merged playbook has in common with one of its bases. */
+/** Reports a playbook that has the same name or any of the same machines as a file that it extends. */
 export function checkOwnIdentity(merged: LocatedNode, files: PlaybookFiles): readonly Problem[] {
   const [own, ...bases] = files
   return bases.flatMap((base, i) => {
@@ -76,7 +82,7 @@ export function checkOwnIdentity(merged: LocatedNode, files: PlaybookFiles): rea
   })
 }
 
-/** Two hosts with the same route are the same machine. */
+/** Returns each host's SSH route: its jump host, address and port. Two hosts with the same route are the same machine. */
 export function listSshRoutes(
   root: LocatedNode,
   defaultPort = '22',

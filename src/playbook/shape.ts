@@ -32,7 +32,10 @@ export interface Shape {
   /** The parsed playbook. Present only if it is valid enough for further checks to run. */
   readonly playbook?: Playbook
   readonly problems: readonly Problem[]
-  /** Each unknown key, and the keys that are missing beside it, with the path of their map. */
+  /**
+   * Keys that may be involved in a typo: each unknown key, and each valid key that is absent from the same map. `section` is the
+   * key path of that map.
+   */
   readonly maybeMisspelt?: readonly { readonly section: Path; readonly key: string }[]
 }
 
@@ -77,7 +80,7 @@ function listKeysThatMayBeMeant({ keyword, instancePath, params }: SchemaProblem
 
 /** True if the remaining playbook checks can still run despite this schema error, so that one pass reports more problems. */
 function isNonFatalSchemaError({ keyword, instancePath }: SchemaProblem): boolean {
-  // Any value may be computed from an input, so all later checks depend on its declaration.
+  // Any value in the playbook may be computed from an input, so an invalid `inputs` entry makes all later checks unreliable.
   if (instancePath.startsWith('/inputs/')) return false
   const isInNameOrSteps = /^\/(name$|steps\/)/.test(instancePath)
   return keyword === 'additionalProperties' || keyword === 'uniqueItems' || isInNameOrSteps
@@ -205,7 +208,8 @@ function describeTypeError(wantedType: string, invalidValue: InvalidValue, rootS
   if (isScalar && wantsSecretReference) return createPlaintextSecretProblem(invalidValue)
   const suggestFix = (): string => {
     if (schema?.enum) return suggestChoice(isScalar ? sourceText : '', schema.enum.map(String))
-    // Quotes do not help a number such as the version 3.7, whose text would have an invalid format.
+    // We normally suggest quotes when a string is expected. But if the quoted value would still have an invalid format, such as
+    // the version '3.7', describe the expected format instead.
     if (isScalar && !allowsText(schema, sourceText)) return describeFormat(invalidValue)
     return helpForAnsibleList(path, value) ?? suggestFixForWrongType(wantedType, invalidValue, rootSchema)
   }

@@ -1,7 +1,10 @@
 import { type LocatedNode, mapMembers, withItems } from './placed.ts'
 import { findChildSchema, playbookSchema, resolveSchemaRef, type SchemaNode } from './schemaAt.ts'
 
-/** Definitions of the schema whose map may be written as the value of one key: `m1: 192.0.2.11`, `package: nginx`. */
+/**
+ * Some maps can be abbreviated to a single value: `m1: 192.0.2.11` is short for `m1: { address: 192.0.2.11 }`. For each schema
+ * definition that allows this, gives the key that the value belongs to.
+ */
 export const IMPLIED_KEY_BY_SCHEMA: { readonly [definition: string]: string } = {
   host: 'address',
   replica: 'host',
@@ -23,19 +26,25 @@ export const IMPLIED_KEY_BY_SCHEMA: { readonly [definition: string]: string } = 
   serviceClient: 'read',
 }
 
-/** Keys, after their definition, whose list may be written as its only item: `hosts: web`. */
+/** Lists that may be abbreviated to a single item, as in `hosts: web`. Each entry is 'SCHEMA_DEFINITION.KEY'. */
 export const LISTS_ALLOWING_BARE_ITEM = [
   ...['host.roles', 'step.hosts', 'step.onChange', 'packageAction.names'],
   ...['ownService.hosts', 'ownService.unit', 'ownService.packages'],
 ]
 
-/** An action that is one expression gets its keys when the plan is made. */
+/** Matches a value that is one whole `${{ … }}` expression. An action with such a value gets its settings at plan time. */
 export const WHOLE_EXPRESSION = /^\$\{\{[^]*\}\}$/
 
-/** Ansible's `name=nginx state=present` is no short form: as a package, it would be version 'nginx' of 'name'. */
+/**
+ * Matches Ansible's `name=nginx state=present` syntax. It must not be taken for our shorthand, because as a package it would mean
+ * version 'nginx' of a package called 'name'.
+ */
 const ANSIBLE_ARGUMENTS = /(?:^|\s)(?:name|pkg|state)=/
 
-/** Writes out all short forms of a playbook or step file, so that nothing else has to know them. Positions are kept. */
+/**
+ * Expands all shorthand syntax, such as `package: nginx`, so that later code needs to handle only the long form. Source positions
+ * are preserved.
+ */
 export function expandShortForms(
   written: LocatedNode,
   schema: SchemaNode = playbookSchema,

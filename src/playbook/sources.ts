@@ -53,7 +53,8 @@ export class Sources {
     const text = tryDecodeText(content, `file '${name}'`)
     if (typeof text === 'string') return text
     report('RB0136', path, text.message, 'save it as UTF-8')
-    // A backup or a repair goes on, with the text from which earlier versions built the hosts.
+    // The error above blocks `runbook apply`, but backups and repairs must still work. Give them the garbled text, because
+    // earlier runbook versions set up the hosts from that same text.
     return text.garbledText
   }
 

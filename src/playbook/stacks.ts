@@ -8,50 +8,68 @@ export interface StackSpec {
   readonly name: string
   /** The Compose files, with their paths relative to the playbook. */
   readonly files: readonly { readonly path: string; readonly text: string }[]
-  /** The `env_file`s and the files of configs, by the paths that the Compose files give. */
+  /** The env files and config files that the Compose files refer to, keyed by the path as it is written there. */
   readonly namedFiles: ByName<NamedFile>
-  /** The keys of `namedFiles` that Docker's client reads on the manager. */
+  /** The paths in `namedFiles` that are `env_file`s. The Docker CLI reads these files on the manager that deploys the stack. */
   readonly envFiles: readonly string[]
   readonly variables: ByName<string>
   readonly secretVariables: ByName<SecretReference>
-  /** Contents by the secret's key in the Compose files. */
+  /** The value of each swarm secret, keyed by the secret's name in the Compose files. */
   readonly secrets: ByName<SecretReference>
   /** Logins by the registry's name. */
   readonly logins: ByName<{ readonly username: string; readonly password: SecretReference }>
   readonly timeoutSeconds: number
-  /** The command that runs before a service gets new tasks, by service: a shell line, or the arguments of the entrypoint. */
+  /**
+   * For each service, a command (such as a database migration) to run before the service's tasks are replaced. A string is a
+   * shell command, and a list holds arguments for the image's entrypoint.
+   */
   readonly beforeRelease?: ByName<string | readonly string[]>
-  /** How a client uses the stack: a URL or a shell line. */
+  /** A URL or shell command that tests whether the stack serves its clients. It comes from the playbook key `client`. */
   readonly request?: string
-  /** The variables that got their values by `--set`, each with those assignments, such as 'tag=1.4'. */
+  /** The stack variables whose value depends on `--set`, each with the assignments that it uses, such as 'tag=1.4'. */
   readonly given?: ByName<readonly string[]>
-  /** The values that the playbook itself has for those variables. */
+  /** For each stack variable that `--set` overrides, the value that the variable would have without `--set`. */
   readonly ownValues?: ByName<string>
-  /** The variables, and the services' replicas, for which the swarm's value counts and not the playbook's. */
+  /** Variables and replica counts (by service name) that keep their current value in the swarm, even if the playbook differs. */
   readonly keep?: { readonly variables?: readonly string[]; readonly replicas?: readonly string[] }
-  /** What becomes of each volume's data, by its key in the Compose files. */
+  /** How each volume is backed up, keyed by the volume's name in the Compose files. */
   readonly volumes?: ByName<VolumeDecision>
   /** The services to deploy, if `--only` names some. */
   readonly selected?: readonly string[]
-  /** Set by a restore: the services to create without tasks, each with labels to add. The deployment then waits for no service. */
+  /**
+   * Set during a restore: the services to create with no running tasks, each with extra labels. If this is set, the deployment
+   * does not wait for any service to start.
+   */
   readonly stopped?: ByName<ByName<string>>
-  /** Set by a restore: the backup was made of this stack, so its services are not watched for as long as new ones. */
+  /**
+   * Set during a restore if the backup contains this stack. Its services are known to have run before, so they are monitored for
+   * a shorter time after deployment than brand-new services.
+   */
   readonly hasRunBefore?: true
-  /** Set by the plan: the node on which a service is held, because its data lies there. */
+  /** Maps a service to the node that it must run on because its data is stored there. Filled in during planning. */
   readonly pins?: ByName<string>
-  /** The version of Docker's client on the manager that deploys, once that is known. */
+  /** Version of the Docker CLI on the manager that deploys the stack. Absent until that manager has been queried. */
   readonly client?: string
-  /** Set in a baseline: the kept release that counts in place of the edited Compose files. */
+  /**
+   * If the Compose files have edits that were not applied yet, `runbook status` and repairs ignore the edits. They use the
+   * deployed release with this number instead.
+   */
   readonly release?: number
-  /** Set by `status`, repairs and restores: a released value stays, also if its release does not tell whether the playbook has changed since. */
+  /**
+   * A deployed release may have overridden a variable, and we cannot always tell whether the playbook's value was edited since.
+   * If true, the deployed value is kept in that case. Set by `runbook status`, repairs and restores.
+   */
   readonly keepsReleasedValues?: true
-  /** Set by `status` if the stack's secrets cannot be read. Their contents then count as unchanged. */
+  /** Set by `runbook status` if it cannot read the stack's secrets. The secrets are then assumed to be unchanged. */
   readonly lacksSecrets?: true
 }
 
 export type DatabaseName = NonNullable<StackVolume['database']>
 
-/** The rules allow exactly one of `copy`, `dump`, `elsewhere` and `disposable`. Commands are shell lines. */
+/**
+ * How a volume is backed up. Validation requires exactly one of `copy`, `dump`, `elsewhere` and `disposable`. `dump`, `load` and
+ * `count` are shell commands.
+ */
 export interface VolumeDecision {
   readonly database?: DatabaseName
   readonly copy?: true
@@ -69,7 +87,7 @@ export interface StackSelection {
   readonly name: string
   /** The services to deploy; by default all. */
   readonly services?: readonly string[]
-  /** The kept release to return to, in place of the playbook's. */
+  /** For a rollback: the earlier release of the stack to redeploy, instead of deploying the playbook's Compose files. */
   readonly release?: number | 'previous'
 }
 

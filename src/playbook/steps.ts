@@ -17,7 +17,7 @@ export interface StepSpec {
   readonly before?: string
   readonly after?: string
   readonly hosts: readonly HostName[]
-  /** For a step with `once`, or inside such a group: the hosts that could run it. `hosts` has the one that does. */
+  /** If the step or its group has `once`: all hosts that were eligible to run the step. `hosts` holds the chosen host. */
   readonly onceAmong?: readonly HostName[]
   /** The step runs only if this condition, written in the Common Expression Language (CEL), is true. */
   readonly when?: string
@@ -26,29 +26,29 @@ export interface StepSpec {
   readonly maxItems?: number
   readonly continueAfterRescue?: true
   readonly risk?: Risk
-  /** Names of earlier steps. This step runs only if one of them changed something. */
+  /** Names of earlier steps. This step runs only if at least one of the named steps changed something. */
   readonly onChange?: readonly string[]
-  /** True if `onChange` is that of the nearest group that has one. */
+  /** True if this step's `onChange` was copied from an enclosing group, instead of being written on the step. */
   readonly followsGroup?: true
-  /** True for the step that runbook adds to a group with `onChange`. The group is due until this step has run. */
+  /** True for the "Mark as done" step appended to a group with `onChange`. The group stays pending until this step has run. */
   readonly closesGroup?: true
-  /** For a group: the values that it returns. */
+  /** For a group of steps: named values that later steps can read through the group's `register` name. */
   readonly outputs?: { readonly [name: string]: Json }
-  /** The name under which the later steps of its file read the output of this step or group. */
+  /** Name under which later steps in the same file can read the output of this step or group. */
   readonly register?: string
   /** How to take each host out of the load balancer while it is changed. `true` means the playbook's own load balancer. */
   readonly drain?: DrainSpec | boolean
   readonly drainSeconds?: number
   /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
-  /** True if each step of the group waits for the one before it on all hosts; 'never' if none of them does. */
+  /** If true, all hosts finish a step of this group before any host starts the next. With 'never', hosts go at their own pace. */
   readonly lockstep?: true | 'never'
-  /** A condition for the hosts whose batches go last. */
+  /** A condition that is evaluated for each host of a rolling change. Batches that contain a matching host run last. */
   readonly last?: string
   readonly retries?: number
   readonly retryDelaySeconds?: number
   readonly confirm?: Interpolated
-  /** The step's own tags. It also has those of its groups. */
+  /** Tags written on this step. The step also inherits the tags of its enclosing groups, which are not listed here. */
   readonly tags?: readonly string[]
   /** The step's position under `rescue` or `always` of its group. Absent for a step under `steps`. */
   readonly cleanup?: { readonly part: CleanupPart; readonly index: number }
@@ -65,9 +65,9 @@ export interface StepSpec {
     /** Parameters with their defaults. Null marks a required parameter. */
     readonly vars: { readonly [name: string]: Json }
     readonly with: { readonly [name: string]: Json }
-    /** True if the parameters that `with` leaves out take the caller's values. */
+    /** True if a parameter that `with` does not set gets the value of the including file's variable of the same name. */
     readonly inherits?: true
-    /** Begins the names under which the topology has this file's facts. */
+    /** Prefix for the names under the step file's `facts:`, such as 'disk-check:', which keeps each include's names unique. */
     readonly factPrefix: string
   }
   /** Batch size of a rolling change: how many hosts (a number or a percentage) run the group's steps at a time. */
@@ -135,11 +135,11 @@ export interface FactSpec extends CommandLine {
   readonly secret?: true
   /** Step, step group or component (such as 'ucp') that must be finished before this command can run. */
   readonly after?: string
-  /** The key path at which the fact is written, unless that is under the playbook's own `facts:`. */
+  /** Key path of this query's definition, for error messages. Absent if it is defined in the playbook's own `facts:`. */
   readonly path?: Path
-  /** The `factPrefix` of the step file that has the fact. */
+  /** If an included step file defines this query: the prefix that was added to the query's name, such as 'disk-check:'. */
   readonly prefix?: string
-  /** Set if the value is made while the steps are expanded: from a group's `outputs`, or from one output for each item of a loop. */
+  /** Set if the value is not one command's output, but is built from a group's `outputs` or from a loop's per-item outputs. */
   readonly madeOf?: 'outputs' | 'items'
 }
 
@@ -161,7 +161,7 @@ export interface CommandSpec extends CommandLine {
   readonly user?: Interpolated
   /** Exit codes that count as success. Defaults to 0 only. */
   readonly exits?: readonly number[]
-  /** The fact that reads the command's output. */
+  /** Makes the command's output available to later steps under this name. */
   readonly register?: { readonly name: string; readonly secret?: boolean }
 }
 
@@ -187,7 +187,7 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly extract?: Interpolated
   /** Names of the files to keep in the folder on the host. All other files in that folder are deleted. */
   readonly keep?: readonly string[]
-  /** True for a program in a `source` folder. If it is new on the host, it gets mode 0755. */
+  /** True for an executable file in a copied folder. If the file does not exist on the host yet, it gets mode 0755. */
   readonly isExecutable?: true
   /** For a `source` path that contains `${{ … }}` expressions: the path, and all local files that could match. */
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
@@ -274,7 +274,7 @@ export interface DownloadSpec extends FileAttributes {
 
 export interface CopyFileSpec extends FileAttributes {
   readonly kind: 'copy'
-  /** The host that has the file `source`. */
+  /** The host from which the file at `source` is copied. */
   readonly from: Interpolated
   readonly source: Interpolated
 }
@@ -402,13 +402,13 @@ export interface RebootSpec {
   readonly withinSeconds: number
 }
 
-/** Waits for a port, an HTTP response or a command. Exactly one of the three is set. */
 export interface HttpSpec extends Exclude<HttpAction, string>, Pick<CommandSpec, 'register'> {
   readonly kind: 'http'
   readonly method: NonNullable<Exclude<HttpAction, string>['method']>
   readonly timeoutSeconds: number
 }
 
+/** Waits for a port, an HTTP response or a command. Exactly one of the three is set. */
 export interface WaitForSpec {
   readonly kind: 'waitFor'
   readonly port?: number | Interpolated
@@ -423,9 +423,9 @@ export interface PauseSpec {
   readonly kind: 'pause'
   readonly message?: Interpolated
   readonly seconds?: Interpolated | number
-  /** True to ask for confirmation in every run. Otherwise the user is asked if a later step has something to change. */
+  /** True to ask for confirmation in every run. By default, the user is asked only if a later step has something to change. */
   readonly always: boolean
-  /** True to store a yes on the host, and to ask again only when the message changes. */
+  /** True to remember a "yes" answer on the host, so that the user is not asked again until the message changes. */
   readonly remember?: boolean
 }
 

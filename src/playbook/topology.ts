@@ -38,13 +38,19 @@ export interface Topology {
   readonly original?: Original // Set while its backup is restored here. `backup` is then the original's.
   /** DTR replicas and swarm nodes that the playbook marks for removal. */
   readonly absent?: AbsentSpec
-  /** Set in a baseline: the machines that were given up for successors. Balancers, registry and services forget them. */
+  /**
+   * Dead machines that other machines replace. They are removed from the load balancers, the registry and custom services. This
+   * is filled in when the cluster is diagnosed, and never comes from the playbook.
+   */
   readonly givenUp?: readonly (Machine & { readonly successors?: readonly Machine[] })[]
-  /** The machines that have left the playbook, and on which a declared service is seen to run still. */
+  /** Machines that were removed from the playbook, but are still running one of the services under `services:`. */
   readonly stillServing?: readonly Machine[]
-  /** The hosts that have left `hosts`, and that answer as nodes which the plan removes. Only those steps reach them. */
+  /**
+   * Hosts that were removed from the playbook, but are still reachable swarm nodes. Only the steps that remove these nodes
+   * connect to them.
+   */
   readonly leaving?: { readonly [name: HostName]: Host }
-  /** The playbook's file or merged text, which each backup set has. Absent if backups are not set up. */
+  /** The playbook's source (with `extends` merged), which is saved in every backup. Absent if backups are not configured. */
   readonly playbook?: Value
   /** Set by `--prune`: cluster members that the playbook no longer lists are removed, not just reported. */
   readonly prune?: true
@@ -52,21 +58,21 @@ export interface Topology {
   readonly restoredObjects?: readonly string[] // Set by a restore: the networks and configs that it creates, as `KIND NAME`.
   readonly toleratesRisks?: true // Set for a command that works on what runs. See `FindingDoc.isRisk`.
   readonly isInSandbox?: true // Set if the command runs in a sandbox. It changes advice, never a step.
-  /** True if the health check of `runbook status` must only pull from the registry, and not push a test layer. */
+  /** True if the registry health check of `runbook status` should just pull an image, and skip pushing a test layer. */
   readonly withoutPush?: true
   readonly keepsRoles?: true // Set in a baseline if the promotion of a worker would be an edit.
-  /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */
+  /** Set by `--may-fail`: how many hosts may fail a user-defined step before the whole run stops. */
   readonly mayFail?: number
-  /** Set by `--without`, so that no question is tied to one of these hosts. */
+  /** Hosts excluded with `--without`. Steps that prompt the operator are assigned to other hosts where possible. */
   readonly excludedHosts?: readonly HostName[]
   readonly survivor?: HostName // Set by `--survivor`.
   readonly only?: SelectedScope
   readonly inputs?: { readonly [name: string]: string | number | boolean } // `vars` has them too.
   readonly procedure?: true // The custom steps are a task, and no lasting state.
   readonly continues?: Continuation // Set by `resume --edited`.
-  /** The file of `-i`, relative to the playbook's folder. */
+  /** Path of the inventory file given with `-i`, relative to the playbook's folder. */
   readonly inventory?: string
-  /** The variables that `--set` gives, and that nothing reads. */
+  /** Names of variables that were passed with `--set` but that the playbook never uses. */
   readonly unreadSetNames?: readonly string[]
   /** Warnings and errors that the playbook's `accept` section waives, each with a reason. */
   readonly accepts?: readonly Acceptance[]
@@ -86,15 +92,15 @@ export interface SelectedScope {
   /** The `--only` arguments as typed, sorted. */
   readonly chosen: readonly string[]
   readonly hosts: readonly HostName[]
-  /** Names of the selected steps and groups. If absent, all steps run, including built-in ones. */
+  /** Names of the selected user-defined steps and step groups. If absent, every step runs, including the built-in steps. */
   readonly steps?: readonly string[]
-  /** The step or group of `--start-at`. Earlier steps and all built-in steps are left out. */
+  /** Name of the step or group given with `--start-at`. The run skips the steps before it, and all built-in steps. */
   readonly startAt?: string
   /** The selected stacks. */
   readonly stacks?: readonly StackSelection[]
-  /** Names of the only products that are planned. If present, any one of `hosts` suffices. */
+  /** Limits the plan to these components. If this is set, it is enough for any one of `hosts` to be reachable. */
   readonly products?: readonly string[]
-  /** The tags of `--tags`, of which a step needs one. Built-in steps count as untagged. */
+  /** From `--tags`: a step runs only if it has at least one of these tags. Built-in steps have no tags. */
   readonly tags?: readonly string[]
   /** The tags of `--skip-tags`. */
   readonly skippedTags?: readonly string[]
@@ -102,14 +108,14 @@ export interface SelectedScope {
   readonly leftOut?: PlanSelection['leftOut']
 }
 
-/** Number of the newest backup sets to keep, or of the days, weeks and months of which to keep the newest set. */
+/** Which backups to keep: either the newest N, or one backup for each of the last N days, weeks and months. */
 export type Retention =
   | number
   | { readonly daily?: number; readonly weekly?: number; readonly monthly?: number }
 
 export interface BackupSpec {
   readonly store: StoreAddress
-  /** The repository for images, volumes and dumps. Without it, they are files in the store. */
+  /** The restic repository for backups of images, volumes and database dumps. If absent, they are saved as files in `store`. */
   readonly restic?: ResticSpec
   readonly maxAgeSeconds: number
   readonly keep?: Retention // By default all backup sets are kept.
@@ -138,10 +144,10 @@ export interface BackupSpec {
 export interface Acceptance {
   readonly code: string
   readonly reason: string
-  /** Limits the entry to the findings about this volume, by Docker's name. */
+  /** If set, the error or warning is accepted just for the Docker volume with this name. */
   readonly volume?: string
   readonly query?: string
-  /** Limits the entry to the findings about data on this host. */
+  /** If set, the error or warning is accepted just for the data on this host. */
   readonly host?: string
 }
 
@@ -164,9 +170,9 @@ export interface SshSpec {
   readonly knownHostsFiles?: readonly string[]
   readonly hostKeys?: 'strict' | 'accept-new'
   readonly connectTimeoutSeconds: number
-  /** A shorter limit for the TCP connection alone, which a command may set. */
+  /** A shorter timeout for opening the TCP connection, which urgent commands set so that a dead host does not delay them. */
   readonly tcpTimeoutSeconds?: number
-  /** The addresses that have run into that limit during this command. */
+  /** Addresses whose last connection attempt hit `tcpTimeoutSeconds`. The next attempt to such an address gets half the time. */
   readonly silentAddresses?: Set<string> | undefined
   /** Passphrase for encrypted private keys. */
   readonly passphrase?: SecretReference
@@ -286,7 +292,7 @@ export interface DtrSpec {
   readonly externalUrl: string
   readonly certificates?: CertificateSpec
   readonly extraFlags: readonly string[]
-  /** True if `apply` brings the images along when the storage changes. */
+  /** True if `runbook apply` should copy the registry's images to the new location when the `storage` section changes. */
   readonly moveImages?: true
 }
 
@@ -409,7 +415,10 @@ export type LoadBalancerSpec =
       readonly hosts: readonly HostName[]
       /** Virtual IP shared by the load balancers, if any. */
       readonly address?: AddressSpec
-      /** The order of the servers in the configuration, if a plan has reordered the playbook's lists. */
+      /**
+       * Order of the backend servers in the load balancer's config. A restore reorders the playbook's host lists, and sets this
+       * so that the config keeps the original order.
+       */
       readonly serverOrder?: readonly HostName[]
       readonly ucp?: Frontend
       readonly dtr?: Frontend

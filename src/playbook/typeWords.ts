@@ -7,7 +7,7 @@ import { IMPLIED_KEY_BY_SCHEMA, WHOLE_EXPRESSION } from './shortForms.ts'
 const YES = /^(true|yes|on|y)$/i
 const NO = /^(false|no|off|n)$/i
 
-/** The choices that someone who writes true or false for one of several words is likely to mean. */
+/** If a user writes true or false for a setting that takes one of several words, we suggest a word from these lists. */
 const CHOICES_FOR_YES = ['nopasswd', 'strict', 'present', 'running', 'mounted', 'open', 'all']
 const CHOICES_FOR_NO = ['none', 'accept-new', 'absent', 'stopped']
 
@@ -18,7 +18,7 @@ export function suggestChoice(written: string, choices: readonly string[]): stri
   return suggestStateForAnsibleWord(written, choices) ?? suggestName(written, choices, 'it may be')
 }
 
-/** True if a text has the choices, length and format that a schema asks for. */
+/** True if a string satisfies the `enum`, `minLength` and `pattern` of a JSON schema. */
 export function allowsText(
   { enum: choices, minLength = 0, pattern = '' }: SchemaNode = {},
   text: string,
@@ -26,7 +26,10 @@ export function allowsText(
   return (choices?.includes(text) ?? true) && text.length >= minLength && new RegExp(pattern, 'u').test(text)
 }
 
-/** Says how to correct a value's type. The same value is offered in another form only if the schema allows that form. */
+/**
+ * Returns help text for a value of the wrong type. A conversion such as "make it a list" is suggested only if the schema would
+ * accept the result.
+ */
 export function suggestFixForWrongType(
   expectedType: string,
   { value, schema = {}, sourceText, exampleHint }: InvalidValue,
@@ -81,7 +84,7 @@ export function describeSchemaType(type: string): string {
     array: 'a list',
     object: 'a map',
   }
-  // Several allowed types arrive comma-separated, as in 'integer,string'.
+  // If the schema allows several types, `type` is a comma-separated list such as 'integer,string'.
   return type
     .split(',')
     .map(name => names[name] ?? name)

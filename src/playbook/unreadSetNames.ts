@@ -2,10 +2,13 @@ import type { Playbook } from './generated/schema.gen.ts'
 import type { StepSpec } from './steps.ts'
 import type { Topology } from './topology.ts'
 
-/** Matches `vars` where an expression or a template may read any of its members. */
+/** Matches uses of `vars` as a whole, such as `vars[name]` or `x in vars`, where we cannot tell which variables are read. */
 const READS_ANY_VARIABLE = /\bvars *(?:[[|),]|\}\}|-?%\})|\bin +vars\b(?!\.)/
 
-/** Lists the variables of `--set` that nothing reads. A step file's `vars` are its own, unless it reads a host's. */
+/**
+ * Lists the variables passed with `--set` that the playbook never uses. In an included step file, `vars.NAME` means that file's
+ * own parameter, so it does not count as a use. Reading the variable through a host (`….vars.NAME`) does count.
+ */
 export function listUnreadSetNames(
   playbook: Playbook,
   topology: Topology,
@@ -20,7 +23,7 @@ export function listUnreadSetNames(
   if (READS_ANY_VARIABLE.test(ownText)) return []
   const inherited = new Set(listInheritedNames(steps ?? []))
   const isRead = (name: string): boolean => {
-    // An input may be meant for the report alone.
+    // A declared input always counts as used, because its only purpose may be to appear in the run's report.
     if (inherited.has(name) || Object.hasOwn(playbook.inputs ?? {}, name)) return true
     const reference = String.raw`vars\.\??${RegExp.escape(name)}\b`
     return new RegExp(reference).test(ownText) || new RegExp(String.raw`\.${reference}`).test(allText)
@@ -29,7 +32,7 @@ export function listUnreadSetNames(
   return [...names].filter(name => !isRead(name))
 }
 
-/** Lists the parameters that step files take from the playbook by `inherit`. */
+/** Lists the parameters of included step files that get their value from the playbook's variables because of `inherit: true`. */
 function listInheritedNames(specs: readonly StepSpec[]): readonly string[] {
   return specs.flatMap(({ uses, steps = [] }) => {
     if (uses === undefined) return listInheritedNames(steps)

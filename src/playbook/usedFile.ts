@@ -63,7 +63,8 @@ export function loadStepFile(
       report('RB0226', [...path, 'with', name], `${file} has no '${name}'`, help)
     }
   const isMissing = (name: string): boolean => vars[name] === null && !Object.hasOwn(passedVars, name)
-  // What a file inherits differs between hosts, so a missing value is reported where a step needs it.
+  // With `inherit`, a parameter may have a value on some hosts but not on others. So a missing value is not reported here, but
+  // later, when a step uses the parameter.
   const missing = inherit ? [] : Object.keys(vars).filter(isMissing)
   for (const name of missing)
     report('RB0226', here, `${file} needs '${name}'`, "add it under 'with', or add 'inherit: true'")

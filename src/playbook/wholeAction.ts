@@ -17,7 +17,11 @@ export interface ActionError {
 
 const nowhere = { start: 0, end: 0 }
 
-/** Returns the key that a computed text or list stands for. A text is run as a script only under an explicit `shell`. */
+/**
+ * An action can be one expression, such as `package: ${{ vars.list }}`. Returns the setting that a resulting string or list is
+ * assigned to, such as 'names'. Commands have no such setting, because a computed string must not run as a script unless the
+ * playbook explicitly gives it as `shell`.
+ */
 export function findShortKey(kind: WholeAction['kind']): string | undefined {
   return kind === 'command' ? undefined : IMPLIED_KEY_BY_SCHEMA[`${kind}Action`]
 }

@@ -37,10 +37,13 @@ export function parseNonPlaybookYaml(
   return { line: offsetToPosition(findLineStarts(text), problem.range.start).line, message: problem.message }
 }
 
-/** Only the `%` of `%YAML 1.1` changes to `#`, so error positions stay correct. */
+/** Comments out a directive such as `%YAML 1.1` by replacing its `%` with `#`. Unlike deleting it, this keeps error positions. */
 const commentOutYamlDirective = (text: string) => text.replace(/^((?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
 
-/** Each `status` reads every drill again. Only the syntax tree is shared, so callers get values of their own. */
+/**
+ * Caches parsing, because every `runbook status` reads all drill files again. The cache holds the YAML syntax tree and not the
+ * converted values, so callers never share mutable objects.
+ */
 const tryParseDocumentOnce = cacheByText(tryParseDocument)
 /** A syntax tree needs many times the memory of its text. */
 const MAX_CACHED_LENGTH = 20_000
