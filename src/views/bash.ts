@@ -106,7 +106,7 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
     `title ${quote(`${number}. ${step.title}`)}`,
     ...(step.given === undefined ? [] : [`${renderAskingIfStepApplies(step.given, script)} || return 0`]),
     ...(goal.length === 0 ? [] : [`if ${goal.map(askOnce).join(' && ')}; then return 0; fi`]),
-    // A confirmation may take long, so the preconditions are checked after it.
+    // Ask for confirmation before checking the preconditions, because they could change while we wait for the operator.
     ...step.run
       .filter(isConfirmation)
       .map(({ ask }) => `confirm ${quote(escapeForDisplay(ask))} || return 0`),
@@ -190,7 +190,7 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
   })
 }
 
-/** The arguments with which `judge` in BASH_HEAD decides whether, and for how long, it asks again. */
+/** Arguments for the `judge` function of the exported bash script. They control whether and how long it retries a check. */
 type Polling = { readonly mode: 'held' | 'needs' | 'until'; readonly seconds: number }
 
 const ASK_ONCE: Polling = { mode: 'held', seconds: 0 }

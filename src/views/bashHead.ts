@@ -72,7 +72,7 @@ late() { # NAME HOST WHAT secret|open FILTER [EMPTY-IF-SAYS]: a value that is kn
   printf -v "$1" %s "$text"
 }`
 
-/** Asks the question of a step with `confirm`, and fails if the step is to be skipped. */
+/** Bash function that prompts before a step that has `confirm`. It returns 1 if the operator chooses to skip the step. */
 export const CONFIRM_FUNCTION = `confirm() {
   local said
   while read -r -p "$1 (yes / skip / stop) " said </dev/tty; do

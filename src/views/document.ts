@@ -1,8 +1,9 @@
-// A report for people, as data, and its Markdown and HTML. Runs and drills share it. All text is escaped here.
+// A format-independent model of a human-readable report, with renderers for Markdown and HTML. It is used for the reports of runs
+// and of disaster-recovery drills. The renderers escape all text, so callers pass it unescaped.
 import { escapeMarkdown, renderCodeBlock } from './markdownText.ts'
 import { escapeMarkup, renderHtmlPage, renderHtmlTable, renderMarkdownTable } from './markup.ts'
 
-/** Unescaped text of a table cell. Only HTML colours a cell by `passed`, and appends `detail`. */
+/** A table cell, as unescaped text. In HTML, `passed` sets the colour and `detail` is appended. Markdown ignores both. */
 export type Cell =
   | string
   | { readonly text: string; readonly passed?: boolean | null; readonly detail?: string | undefined }
@@ -21,7 +22,7 @@ export type Block =
 
 export interface Section {
   readonly title: string
-  /** Markup that HTML shows above the blocks. It is not escaped. */
+  /** Raw HTML or SVG that the HTML report shows at the top of this section. It is inserted without escaping. */
   readonly picture?: string
   readonly blocks: readonly Block[]
 }
@@ -29,7 +30,7 @@ export interface Section {
 export interface ReportDocument {
   readonly title: string
   readonly result: string
-  /** Colours the result: null as a warning, and undefined not at all. */
+  /** Sets the colour of `result`: green for true, red for false, the warning colour for null, and no colour for undefined. */
   readonly passed: boolean | null | undefined
   readonly introduction: readonly string[]
   readonly sections: readonly Section[]
@@ -59,7 +60,7 @@ export function renderDocumentMarkdown({ title, result, introduction, sections }
   return `${parts.join('\n\n')}\n`
 }
 
-/** At the start of a line, a dash or a number would also begin a list, and spaces a block of code. */
+/** Escapes a paragraph for Markdown. A leading "-" or "1." would start a list, and leading spaces would start a code block. */
 const escapeParagraph = (text: string): string =>
   escapeMarkdown(text.trimStart()).replace(/^(\d+(?=[.)](?: |$))|(?=[-+]))/, '$1\\')
 

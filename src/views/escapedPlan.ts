@@ -36,7 +36,10 @@ function escapeStepLabels(step: Step): Step {
   return title === step.title && section === step.section ? step : { ...step, title, section }
 }
 
-/** The views cache their outline by report, so each of them must get the same copy. */
+/**
+ * Caches the escaped copy of each report. Other caches use the report object as their key, so they would miss if every call
+ * returned a new copy.
+ */
 const escapedReports = new WeakMap<PlanReport, PlanReport>()
 
 export function escapeReportForDisplay(report: PlanReport): PlanReport {

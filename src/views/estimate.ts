@@ -40,7 +40,10 @@ export function estimateCriticalPath(steps: readonly Step[], durations?: Paces):
   return path
 }
 
-/** Returns a step that takes no time and no host. The step stays in the schedule, because it still orders the steps around it. */
+/**
+ * Returns a copy of a step that takes no time and occupies no host. Time estimates use this instead of removing the step, because
+ * the step's dependencies still determine the order of other steps.
+ */
 export function withoutWork(step: Step): Step {
   return { ...step, barrier: true, takes: { p50Seconds: 0, p90Seconds: 0 } }
 }

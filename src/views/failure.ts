@@ -13,12 +13,12 @@ export function labelFailure(failure: Failure): string {
   return 'unanswered' in failure ? 'unanswered' : 'FAILED'
 }
 
-/** The word for how the last attempt in these events has ended. */
+/** Returns a label for how the latest attempt of a run ended, such as 'done', 'failed' or 'waiting'. */
 export function labelEnding(events: readonly Event[]) {
   const last = events.at(-1)
   if (last?.kind !== 'run-ended') return 'not ended'
   if (last.shownAs || last.outcome !== 'failed') return last.shownAs ?? last.outcome
-  // The journals of earlier versions lack `shownAs`.
+  // Run logs written by older runbook versions have no `shownAs` field, so derive the label from the failed steps.
   const attempt = events.slice(events.findLastIndex(({ kind }) => kind === 'run-started') + 1)
   const failures = attempt.flatMap(event =>
     event.kind === 'step-failed' && !event.rescue ? event.failure : [],

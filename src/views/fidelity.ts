@@ -1,7 +1,10 @@
 import { pluralize } from './layout.ts'
 import type { Fidelity } from '../run/fidelity.ts'
 
-/** @param unneeded the number of planned commands whose step had nothing left to do when its turn came */
+/**
+ * Returns a line such as 'Commands run as planned: 7 of 9 (2 no longer needed)'.
+ * @param unneeded the number of planned commands that did not run because their step's work turned out to be done already
+ */
 export function formatStepsRunVersusPlanned(fidelity: Fidelity, unneeded = 0): string {
   const { planned, asPlanned, unplanned, ifNeeded, repeated } = fidelity
   const notRun = planned - asPlanned - unneeded

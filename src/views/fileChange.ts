@@ -39,7 +39,10 @@ export function listFileChanges(step: Step, currentFiles: CurrentFiles): readonl
   ]
 }
 
-/** A line with a secret or a late fact gets no diff, since the line that it replaces may have an old secret. */
+/**
+ * Returns the check of a step that edits a line in a file, if a diff may be shown for the edit. A new line that contains a secret
+ * or a run-time value gets no diff, because the old line that it replaces may contain an old secret.
+ */
 export function findLineEditCheck({ goal }: Step): Check | undefined {
   return goal.find(({ fact, args }) => isFact(fact, 'step.line') && isObject(args) && !('value' in args))
 }
@@ -64,8 +67,9 @@ export function diffFileWithSecretsMasked(
 }
 
 /**
- * Returns the diff of an edit for readers who may not see the host's file. It has no context, and shows only the lines of `ownText`,
- * which is the playbook's. Any other line may hold a secret that no pattern finds, even if the edit changes a part of it.
+ * Returns the diff of a file edit for readers who are not allowed to see the file on the host. The diff has no context lines, and
+ * hides every line that is not in `ownText`, the text that the playbook supplies. Any other line, even a line that the edit
+ * partly changes, may contain a secret that our masking patterns miss.
  */
 export function diffOwnLinesOnly(
   path: string,
@@ -162,7 +166,10 @@ function isOwnerOnlyMode(mode: string): boolean {
   return !/[4-7]/.test(mode.slice(-2))
 }
 
-/** True for a file with secrets that runbook generates. A review sees the playbook's settings instead. */
+/**
+ * True if a built-in step generates this file and the file contains secrets. Reviewers are shown the playbook's settings instead
+ * of such a file.
+ */
 export function isGeneratedWithSecret({ kind }: Step, content: Value): boolean {
   return !kind.startsWith('step.') && hasSecret(content)
 }

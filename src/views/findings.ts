@@ -36,11 +36,11 @@ export function listFindings(
     .sort(compareSeverity)
 }
 
-/** More warnings or notes of one code than this are folded. */
+/** If more warnings or notes than this have the same code, the list shows the first few and a count of the remainder. */
 const MAX_UNFOLDED = 4
 const SHOWN_OF_FOLDED = 2
 
-/** Keeps the first of many warnings or notes with one code, and counts the others. Errors all stay. */
+/** If many warnings or notes have the same code, keeps the first few and adds an "and N more" entry. All errors are kept. */
 export function foldFindings(findings: readonly FindingEntry[]): readonly FindingEntry[] {
   const getKind = ({ severity, code }: FindingEntry): string => `${severity} ${code}`
   const groups = groupBy(findings, getKind)
@@ -55,7 +55,7 @@ export function foldFindings(findings: readonly FindingEntry[]): readonly Findin
   })
 }
 
-/** Views count these instead of listing them. */
+/** True for a warning or note that the previous playbook version already had. Printed plans show just a count of these. */
 function isPreexistingNonError({ finding, inherited }: PlacedFinding): boolean {
   return inherited === true && finding.severity !== 'error'
 }

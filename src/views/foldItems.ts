@@ -5,8 +5,10 @@ import { getHostOfId } from '../plan/stepId.ts'
 import type { Event } from '../run/event.ts'
 
 /**
- * Returns a function that translates the events of a loop's items to those of its templates, since views show the approved plan.
- * @param past the events before a resume
+ * If a loop's items are not known until the run, the approved plan has one template step, and the run executes a separate step
+ * for each item. Progress views show the approved plan, so the returned function rewrites each item's events as events of the
+ * template step.
+ * @param past the run's earlier events, if the run is being resumed
  */
 export function createItemFolder(past: readonly Event[]): (event: Event) => readonly Event[] {
   const headings = new Map<StepId, string>()
@@ -27,7 +29,7 @@ export function createItemFolder(past: readonly Event[]): (event: Event) => read
       return [event.kind === 'step-done' && changed.has(event.step) ? { ...event, how: 'changed' } : event]
     const step = getTemplateId(event.step)
     if (event.kind === 'step-done' && event.how !== 'already') changed.add(step)
-    // A rescued item does not end its loop.
+    // The end of one item is not the end of the loop, so drop the event. The same goes for a failure that `rescue` handles.
     if (event.kind === 'step-done' || (event.kind === 'step-failed' && event.rescue)) return []
     if (event.kind !== 'step-started') return [{ ...event, step }]
     const heading: Event = {

@@ -51,7 +51,7 @@ export interface FrameOptions {
   readonly nowMs: number
   readonly sinceMs: number
   readonly remainingSeconds?: number
-  /** A notice for the last lines, next to the cursor. */
+  /** A message to print below the list of steps, on the last lines of the frame. */
   readonly notice?: string
   readonly glyphs: Glyphs
   readonly style: Style

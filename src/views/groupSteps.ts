@@ -13,9 +13,9 @@ export interface StepGroup {
   readonly numbers: string
   /** The title that the grouped steps share, with their host names removed. */
   readonly title: string
-  /** The hosts as text: 'w1 to w9', or 'via m1' if the steps run on m1 but affect other hosts. */
+  /** The hosts as text, such as 'w1 to w9'. If the steps run on m1 but act on other hosts, the text is 'via m1'. */
   readonly hosts: string
-  /** True if the steps do the same to different volumes, stacks or services, of which the title names only the first. */
+  /** True if the steps apply one action to several volumes, stacks or services. The title then names just the first few. */
   readonly spansResources?: true
 }
 
@@ -47,7 +47,10 @@ export function groupSteps(
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
   const names = new Set<string>()
-  /** Closes the lines that lack this host, so that no later host is listed above it. */
+  /**
+   * Stops adding steps to the groups that do not include this host yet. Otherwise a host that runs later could join an earlier
+   * group, and would be printed above this host.
+   */
   const closeLinesWithout = (host: string): void => {
     for (const [key, { hosts, name }] of open) {
       if (hosts.has(host)) continue
@@ -87,7 +90,10 @@ const VIA_PREFIX = 'via '
 /** Matches 'shop' in 'Deploy stack shop: web', and 'shop_db (3 rows)' in 'Restore volume shop_db (3 rows) on trial'. */
 const RESOURCE_NAME = /(?<=\b(?:volume|stack|service) )[^\s:,;]+(?: \([^)]*\))?/
 
-/** Steps have the same `lineKey` if nothing but resource and host tells them apart on the screen. */
+/**
+ * Splits a title such as 'Copy volume shop_db' around the name of the volume, stack or service. Steps whose printed lines differ
+ * only in that name and in their host get the same `lineKey`.
+ */
 function splitTitleAtResourceName(step: Step) {
   const deservesOwnLine = isPlaybookAction(step) || step.risk === 'irreversible'
   if (deservesOwnLine) return undefined
@@ -157,7 +163,7 @@ function summarizeStepsDifferingInHost(plan: Plan, steps: StepGroup['steps']): S
     title += part
   }
   const hostNames = [...new Set(steps.map(({ host }) => host))]
-  // The title may contain a list with one value per host. If so, print the hosts in the same order as those values.
+  // Keep the hosts in plan order if they run one after another, or if the title lists one value per host in that order.
   const takeTurns =
     isPlaybookAction(steps[0]) &&
     steps.length <= MAX_HOSTS_IN_TURN_ORDER &&

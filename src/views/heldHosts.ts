@@ -1,4 +1,7 @@
-/** Explains a failure that the order across hosts may have caused: a step has waited for a host that was waiting for it. */
+/**
+ * Explains failures that may be a deadlock between hosts: the failed step was waiting for something on another host, while that
+ * host was waiting for the failed step to finish.
+ */
 import { joinFirstNames } from '../plan/collections.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import { stepIdWithoutHost } from '../plan/stepId.ts'
@@ -12,7 +15,8 @@ export function explainHeldHosts(failed: Step, failure: Failure, plan: Plan, run
   if (!isPlaybookAction(failed) || failed.kind === 'step.assert') return []
   const isTimeout = failure.why === 'timeout' || (failure.why === 'goal-not-met' && 'awaited' in failure)
   if (!isTimeout && failure.why !== 'exit') return []
-  // A command may have a time limit of its own, as when it waits for a lock that a held host has taken.
+  // A command can have its own timeout, for example while it waits for a lock that a blocked host holds. So a non-zero exit code
+  // can be a sign of the deadlock too. We suspect that only if the blocked host's previous step was a `waitFor`.
   const held = listStepsHeldFor(failed, plan, run).filter(
     ({ previous }) => isTimeout || previous.kind === 'step.waitFor',
   )
@@ -25,7 +29,7 @@ export function explainHeldHosts(failed: Step, failure: Failure, plan: Plan, run
   ]
 }
 
-/** Lists the steps that other hosts would have begun, if they had not waited for the failed host to end the step before. */
+/** Lists the steps that other hosts could not start because the failed host had not yet finished the preceding step. */
 function listStepsHeldFor(failed: Step, { steps }: Plan, run: Run) {
   const byId = new Map(steps.map(step => [step.id, step]))
   const isDone = ({ id }: Step): boolean => run.steps.get(id)?.state === 'done'
@@ -33,7 +37,8 @@ function listStepsHeldFor(failed: Step, { steps }: Plan, run: Run) {
     needs.flatMap(id => byId.get(id) ?? []).flatMap(need => (need.barrier ? listNeeded(need) : need))
   const unfinished = steps.filter(step => step.host === failed.host && !isDone(step))
   const unfinishedWork = new Set(unfinished.map(stepIdWithoutHost))
-  // A step that the failed host does not have waits for it in any case.
+  // Consider just the steps that the failed host also runs. Any other step waits for the failed host even with `lockstep: never`,
+  // so suggesting that setting would not help.
   const candidates = steps.filter(
     step => step.host !== failed.host && !isDone(step) && unfinishedWork.has(stepIdWithoutHost(step)),
   )

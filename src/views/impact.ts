@@ -29,7 +29,7 @@ export interface ImpactLine {
   /** The start of the line, which is printed with emphasis, such as 'cannot be undone'. */
   readonly label: string
   readonly text: string
-  /** The text without numbers of steps and hints. */
+  /** A shorter form of `text`, without step numbers and hints. */
   readonly gist?: string
 }
 
@@ -61,12 +61,12 @@ function countSteps(entries: readonly OutlineEntry[]): number {
   return entries.reduce((sum, { steps }) => sum + steps.length, 0)
 }
 
-/** Lists the lines below a plan's title: the values of its inputs, and then its impact. */
+/** Returns the summary lines below a plan's title: the playbook's input values, then effects such as downtime or data loss. */
 export function listPlanImpacts(report: PlanReport, { folds = false } = {}): readonly ImpactLine[] {
   return [...listInputLines(report), ...listEffects(report, folds)]
 }
 
-/** The inputs share one line, so that a list that is cut short has all of them or none. */
+/** Puts all the playbook's input values on one line, so that truncating the summary never shows just some of the inputs. */
 function listInputLines({ plan: { inputs = {} } }: PlanReport): readonly ImpactLine[] {
   const assignments = Object.entries(inputs)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -130,7 +130,10 @@ const listMargins = ({ plan, facts }: PlanReport): readonly Margin[] =>
 const hasMemberDown = (report: PlanReport): boolean =>
   listMargins(report).some(({ up, members }) => up < members)
 
-/** True if the plan has a cluster, and no member of it exists yet. The open registry's members are in no quorum. */
+/**
+ * True if the plan sets up a cluster of which no member exists yet. The hosts of the open-source registry belong to no quorum, so
+ * they are checked separately.
+ */
 function isFirstInstallation(report: PlanReport): boolean {
   const checks = report.plan.steps.flatMap(({ goal, requires }) => [...goal, ...requires])
   const registryChecks = checks.filter(({ fact }) => fact === 'registry.member')
@@ -141,10 +144,10 @@ function isFirstInstallation(report: PlanReport): boolean {
   return areAbsent.length > 0 && areAbsent.every(Boolean)
 }
 
-/** Nobody rolls back a backup, a restore or a first installation. */
+/** False for a backup, a restore or a first installation. Nobody rolls those back, so they need no note on rollback limits. */
 function mayBeRolledBack(report: PlanReport): boolean {
   const { steps } = report.plan
-  // An upgrade may make backups on its way.
+  // An upgrade may also take backups along the way, so treat the plan as a backup only if it ends by verifying a backup.
   const isBackup = steps.findLast(({ kind }) => kind !== 'stack.wait')?.kind === 'backup.verify'
   return !isFirstInstallation(report) && !isBackup && !steps.some(({ kind }) => kind.startsWith('restore.'))
 }

@@ -5,11 +5,14 @@ import type { Host, Json } from '../plan/step.ts'
 
 type SshSetting = readonly [name: string, ...values: string[]]
 
-/** A host as runbook reaches it, without its secrets. */
+/** A host's SSH connection settings for export to other tools. Passwords and sudo settings are left out. */
 export interface InventoryHost extends Omit<Host, 'password' | 'sudo'> {
-  /** Further settings of OpenSSH that the playbook makes. */
+  /** Additional OpenSSH options that follow from the playbook's settings. */
   readonly settings: readonly SshSetting[]
-  /** HostName, and what else OpenSSH's configuration says of the address. An entry under the host's name must repeat these. */
+  /**
+   * `HostName`, plus the options that the user's SSH config sets for the host's address. The exported `Host` entry is keyed by
+   * the host's name instead of its address, so it must repeat these options.
+   */
   readonly inherited: readonly SshSetting[]
 }
 
@@ -30,7 +33,7 @@ export function renderAnsibleInventory(hosts: readonly InventoryHost[]): string 
       if (typeof node.value === 'string' && /[^ -~]/.test(node.value)) node.type = Scalar.QUOTE_DOUBLE
     },
   })
-  // YAML 1.1 takes these characters for line breaks, or refuses them.
+  // YAML 1.1 parsers reject the characters below or treat them as line breaks, so write them as `\u` escapes.
   return document
     .toString({ lineWidth: 0, directives: false, doubleQuotedAsJSON: true })
     .replaceAll(
@@ -39,7 +42,7 @@ export function renderAnsibleInventory(hosts: readonly InventoryHost[]): string 
     )
 }
 
-/** Answers as an inventory script of Ansible does: to `--list`, or to `--host` with the name `only`. */
+/** Renders the JSON of an Ansible dynamic inventory script: the output of `--list`, or of `--host NAME` if `only` is a name. */
 export function renderScriptAnswer(hosts: readonly InventoryHost[], only?: string): string {
   const hostvars = mapValues(listHostVariables(hosts), variables =>
     mapValues(variables, value => (mayBeTemplate(value) ? { __ansible_unsafe: value } : value)),
@@ -113,7 +116,7 @@ function renderSshEntry(host: InventoryHost): string {
     ...(jump === undefined ? [] : [['ProxyJump', jump] as const]),
     ...host.settings,
   ]
-  // ProxyJump and ProxyCommand take the rest of their line as it stands.
+  // ssh reads the rest of the line verbatim after ProxyJump and ProxyCommand, so their values must not be quoted.
   const lines = settings.map(
     ([key, ...values]) => `  ${key} ${key.startsWith('Proxy') ? values.join(' ') : formatValues(values)}\n`,
   )

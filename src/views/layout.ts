@@ -94,7 +94,7 @@ export function collapseMultilineArguments(command: string): string {
 
 const MAX_SHOWN_VARIABLES = 6
 
-/** Replaces a long list of variables before a command by their number. */
+/** Shortens a command that starts with many `NAME=value` assignments, by replacing them with a count such as '(9 variables)'. */
 export function collapseVariables(command: string): string {
   const words = splitShellWords(command)
   const count = words.findIndex(word => !/^\w+=/.test(word))

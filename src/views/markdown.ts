@@ -42,7 +42,7 @@ export interface MarkdownOptions {
   readonly drift?: readonly StepId[]
   /** Time at which the hosts of a live plan were read (RFC 3339, UTC). */
   readonly seenAt?: string
-  /** Leaves out the picture of the cluster, where Mermaid is not rendered or does not fit. */
+  /** True to omit the Mermaid diagram of the cluster, because the Git host cannot render it or the comment would be too long. */
   readonly withoutPicture?: boolean
   readonly link?: string
   /** Maximum number of entries per table or list. The rest are only counted. */

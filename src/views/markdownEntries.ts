@@ -48,7 +48,7 @@ function findNotesThatFitInCell([variant, ...others]: readonly Variant[]): reado
 
 const isNote = ({ type }: Detail): boolean => type === 'note'
 
-/** True for a nested note, such as a difference of one of a stack's services. */
+/** True for a note that is nested under another note, such as a change to one service listed under its stack. */
 const isIndentedSubItem = ({ text }: Detail): boolean => text.startsWith('  ')
 
 function needsBulletList(details: readonly Detail[]): boolean {

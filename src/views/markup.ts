@@ -47,7 +47,7 @@ ${body}
 `
 }
 
-/** Also drops the control characters that XML 1.0 cannot hold. */
+/** Escapes text for XML, and removes the control characters that XML 1.0 does not allow. */
 export function escapeXml(text: string): string {
   return escapeMarkup(text.replaceAll(/[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g, ''))
 }

@@ -52,7 +52,8 @@ export function maskSecrets(text: string): string {
 }
 
 function replaceSecrets(text: string, getReplacement: (value: string) => string): string {
-  // The name of a secret would look like one, so the patterns see only its number.
+  // A placeholder such as `‹secret env:DB_PASSWORD›` is safe to show, but the patterns below would mask it as if it were a
+  // secret. So swap each placeholder for a numbered token while the patterns run, and restore it afterwards.
   const names: string[] = []
   const withoutNames = text.replaceAll(/‹secret [^›\n]*›/g, name => `(hidden\0${names.push(name) - 1})`)
   const restoreNames = (masked: string): string =>
@@ -87,7 +88,7 @@ function isFalseSecretMatch(lineStart: string, prefix: string, matchedValue: str
   const isSudoersTag = /(^|[\s:,)=])(NO)?PASSWD:\s*$/.test(key) && lineStart.includes('=')
   const isNsswitchEntry = /^\s*passwd:\s*$/.test(key) && NAME_SERVICE.test(value)
   const isPamRule = /^\s*-?password\s+$/.test(key) && PAM_CONTROL.test(value)
-  // A service of a stack file lists the names of its secrets.
+  // In a Compose file, a service's `secrets: [a, b]` lists the names of secrets and not their values, so it is safe to show.
   const namesSecrets = /^ {4,}secrets: +$/.test(key) && /^\[[\w, .-]+\]$/.test(matchedValue)
   return NON_SECRET_VALUE.test(value) || namesSecrets || isSudoersTag || isNsswitchEntry || isPamRule
 }

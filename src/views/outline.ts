@@ -41,7 +41,10 @@ export function getPlanOutline(report: PlanReport): PlanOutline {
   }))
 }
 
-/** A bulk action is many steps that do the same to different volumes, stacks or services. It gets one line. */
+/**
+ * Lists a plan's changes for display. Many steps that apply the same action to different volumes, stacks or services are merged
+ * into one line.
+ */
 export function listChangesWithBulkActionsMerged(report: PlanReport): readonly OutlineEntry[] {
   const { changes: unmerged } = getPlanOutline(report)
   const steps = listPendingChanges(report)

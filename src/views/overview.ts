@@ -162,7 +162,10 @@ function explainWhichStepsTriggerThisStep(
     : `because of ${steps}, "${title}"`
 }
 
-/** A handler stays pending if a run triggers it but ends before executing it. Returns '' if that run's id is unknown. */
+/**
+ * An `onChange` step stays pending if a run triggers it but ends before executing it. Returns the id of that earlier run, '' if
+ * the id is unknown, or undefined if the step was not left pending.
+ */
 function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
   if (ops.every(onlyWritesOrClearsMarkers)) return undefined
   const markerChecks = goal.filter(({ fact }) => fact === PENDING_MARKERS_FACT)
@@ -210,7 +213,8 @@ function countStepsAlreadyDone(steps: readonly Step[], stepsToRun: ReadonlySet<S
   const sideEffectsOfRun = [...stepsToRun].flatMap(({ afterwards: sideEffects = [] }) => sideEffects)
   const factsThatRunWillChange = new Set(sideEffectsOfRun.map(factKey))
   const skippedSteps = steps.filter(step => !step.barrier && !stepsToRun.has(step))
-  // A step that only makes up for an earlier step's failure does not hold yet.
+  // Some steps exist just as a fallback in case an earlier step fails. They are not expected to run, but their work is not done
+  // yet either, so do not count them as "already done".
   const skippedSinceAnotherStepWillDoIt = skippedSteps.filter(
     ({ goal }) => goal.length > 0 && goal.every(check => factsThatRunWillChange.has(factKey(check))),
   )

@@ -13,7 +13,10 @@ export function describeUnselected({ only }: Plan): readonly string[] {
   ]
 }
 
-/** Describes what a selection leaves out, and the onChange handlers that it triggers but leaves to the next full apply. */
+/**
+ * For a partial run, such as with `--tags`, describes the skipped steps and hosts. Also lists the `onChange` steps that the run
+ * triggers but does not execute, which stay pending until the next full `runbook apply`.
+ */
 export function describeDeferredHandlers({ plan, forecasts }: PlanReport): readonly string[] {
   const { sure: certain, may: possible } = listPendingHandlers(plan, forecasts)
   return [

@@ -10,7 +10,10 @@ import { listPendingChanges } from './outline.ts'
 import { listPendingSteps } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 
-/** A cluster as groups of boxes. Requests go from `front` to the served zones, and their data to `storage`. */
+/**
+ * A cluster diagram made of groups of boxes: the load balancer (`front`), groups of hosts (`zones`) and the storage. Arrows lead
+ * from the load balancer to each zone with `isServed`, and from each zone with `usesStorage` to the storage.
+ */
 export interface Picture {
   readonly front?: Group
   readonly zones: readonly (Group & { readonly isServed: boolean; readonly usesStorage: boolean })[]
@@ -25,7 +28,7 @@ export interface Group {
 export interface Box {
   readonly name: string
   readonly details: readonly string[]
-  /** Colours the box. The last detail says the same in words. */
+  /** Sets the colour of the box. The last entry of `details` gives the same information as text. */
   readonly tone?: Tone
 }
 
@@ -37,7 +40,10 @@ type PicturedHost = Pick<Host, 'name' | 'roles' | 'site'>
 const MAX_SINGLE_HOSTS = 20
 const MAX_NAME_LENGTH = 60
 
-/** Groups the hosts by site, or by their roles and services if there are no sites. Records of older versions have no `overview`. */
+/**
+ * Builds the cluster diagram. Hosts are grouped by site, or by their roles and services if no host has a site. `overview` is
+ * undefined for data that was saved by older runbook versions.
+ */
 export function buildPicture(
   hosts: readonly PicturedHost[],
   overview: ClusterOverview | undefined,

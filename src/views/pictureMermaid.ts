@@ -1,6 +1,6 @@
 import type { Group, Picture, Tone } from './picture.ts'
 
-/** Tight, since a phone scales the picture down. With less `nodeSpacing`, boxes cover the title of their group. */
+/** The spacing is tight because phones scale the diagram down. With a smaller `nodeSpacing`, boxes would cover group titles. */
 const SPACING = '%%{init:{"flowchart":{"nodeSpacing":26,"rankSpacing":16,"padding":6}}}%%'
 const BALANCERS_ID = 'f'
 const FILLS: { readonly [tone in Tone]: string } = { changed: '#cdf', added: '#beb', lost: '#fcc' }
@@ -17,11 +17,12 @@ export function renderMermaid({ front, zones, storage }: Picture): string {
     ...zones.flatMap((zone, i) => renderGroup(`z${i}`, zone)),
     ...renderGroup('s', storage),
     ...zones.flatMap(({ isServed, usesStorage }, i) => [
-      // An invisible link keeps a zone that gets no requests on the level of the others.
+      // Link the load balancer even to host groups that it does not serve, with an invisible `~~~` edge, so that Mermaid draws
+      // all host groups on the same level.
       ...(front ? [`${BALANCERS_ID}${isServed ? '-->' : '~~~'}z${i}`] : []),
       ...(usesStorage ? [`z${i}-->s`] : []),
     ]),
-    // The text colour is set too, for a forge's dark theme.
+    // Force black text, so that labels stay readable on these light fills in the dark theme of sites such as GitHub.
     ...[...tones].map(tone => `classDef ${tone} fill:${FILLS[tone]},color:#000`),
   ].join('\n')
 }
@@ -32,7 +33,8 @@ function renderGroup(id: string, group: Group | undefined): readonly string[] {
     const label = [name, ...details].map(escapeLabel).join('<br>')
     return `${id}_${i}["${label}"]${tone === undefined ? '' : `:::${tone}`}`
   })
-  // Unlinked boxes line up across the direction: the balancer's in a row, and by default in a column.
+  // Mermaid lines up unconnected boxes at right angles to a subgraph's direction. So `direction TB` puts the load balancer's
+  // boxes in a row, while the boxes of the other subgraphs form a column by default.
   return [
     `subgraph ${id}["${escapeLabel(group.title)}"]`,
     ...(id === BALANCERS_ID ? ['direction TB'] : []),

@@ -2,14 +2,14 @@ import { truncate } from './layout.ts'
 import { escapeMarkup } from './markup.ts'
 import type { Box, Group, Picture } from './picture.ts'
 
-/** Widths of drawings in pixels: for a phone of 400, and for anything larger. */
+/** Diagram widths in pixels. The narrow width fits a 400-pixel phone screen, and the wide width is for all larger screens. */
 export const WIDTHS = { narrow: 360, wide: 860 } as const
 
 /** Style sheet that shows one of the two drawings of `renderAtBothWidths`. */
 export const BOTH_WIDTHS_STYLE =
   'svg{max-width:100%;height:auto}.narrow{display:none}@media screen and (max-width:48rem){.narrow{display:block}.wide{display:none}}'
 
-/** Draws twice, since text in a wide drawing that is scaled down to a phone cannot be read. */
+/** Renders a narrow and a wide version of a diagram, because the text of a wide diagram is unreadable when scaled to a phone. */
 export function renderAtBothWidths(draw: (width: number) => string): string {
   const drawings = Object.entries(WIDTHS).map(([name, width]) => [name, draw(width)])
   return drawings.map(([name, svg]) => (svg === '' ? '' : `<div class="${name}">${svg}</div>`)).join('')
@@ -19,16 +19,16 @@ export function wrapSvg(label: string, width: number, height: number, body: stri
   return `<svg role="img" aria-label="${escapeMarkup(label)}" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" xmlns="http://www.w3.org/2000/svg">${body}</svg>`
 }
 
-/** The picture takes its colours from the page around it. The fallbacks are for a file of its own. */
+/** The SVG takes its colours from the enclosing page's CSS variables. The fallback colours apply to a standalone SVG file. */
 const STYLE = `.cluster text{fill:var(--ink,#1c2024);font:13px system-ui,sans-serif}.cluster .dim{fill:var(--dim,#5b636b);font-size:12px}
 .cluster rect{fill:var(--panel,#f4f6f8);stroke:var(--line,#cfd6dd)}.cluster .group{fill:var(--page,#fff);stroke-dasharray:4 3}.cluster path{fill:none;stroke:var(--dim,#5b636b)}
 .cluster .changed{fill:#2f6fb033;stroke:#2f6fb0}.cluster .added{fill:#2da44e33;stroke:#2da44e}.cluster .lost{fill:#e5484d33;stroke:#e5484d}`
 
-/** Room for the arrows on each side of the groups. */
+/** Width in pixels of the left and right margins, in which the arrows between the groups of boxes are drawn. */
 const RAIL = 18
 const GAP = 8
 const LINE = 17
-/** A generous average: the reader's font is not known. */
+/** Estimated width of one character in pixels. The estimate is generous, because we do not know which font the viewer uses. */
 const CHARACTER = 7.8
 
 /** Draws the groups one below the other. Requests go down on the left, and data goes to the storage on the right. */

@@ -29,7 +29,7 @@ export interface PlanReport {
   readonly seenAt?: string
   /** For offline plans: the playbook that is assumed to have been applied to the hosts already. */
   readonly after?: string
-  /** How the playbook differs from that of `after`, in words. */
+  /** Describes in words how the playbook differs from the already applied playbook (`after`). */
   readonly edit?: string
   readonly rehearsed?: RehearsalResult
   /** Step durations measured in earlier runs. */
@@ -38,7 +38,10 @@ export interface PlanReport {
   readonly present?: CurrentFiles
   readonly forecasts: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
-  /** The warning that the steps rest on queries without an answer. Views for people then show it in place of the steps. */
+  /**
+   * Set to a warning if the plan is unreliable because the cluster's state could not be queried. Human-readable output then shows
+   * this warning instead of the steps.
+   */
   readonly unseen?: StoredFinding
   readonly describer?: StepDescriber
   readonly overview?: ClusterOverview

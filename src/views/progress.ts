@@ -104,7 +104,8 @@ export function createProgressView(
       notice = text
       draw()
     },
-    // After a signal, the notice and the running steps stay, since the process is about to exit.
+    // Erase the progress display, unless it shows the notice about a signal such as Ctrl-C. In that case the process is about to
+    // exit, so leave the notice and the running steps on the screen.
     suspend: () => screen.end(notice === undefined),
     resume: () => screen.begin(),
     async end() {

@@ -1,4 +1,4 @@
-/** The lines of `runbook repair` before, between and after the plans of its stages. */
+/** Renders the text that `runbook repair` prints before, between and after its stages. Each stage is one plan that is run. */
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { type Style, wrapText } from './layout.ts'
 import {
@@ -25,7 +25,7 @@ function describeStage(stage: Stage): string {
   return givesUp ? `${heading} (declares ${givesUp.join(', ')} lost)` : heading
 }
 
-/** Renders the verdict, its causes, and the stages that are known before the first one has run. */
+/** Renders the opening text of `runbook repair`: the cluster's health, the problems found, and the repair stages known so far. */
 export function renderStages(raw: StatusReport, stages: readonly Stage[], style: Style): string {
   const report = escapeStringsDeep(raw)
   const causes = report.causes.slice(0, MAX_CAUSES).map(formatCause)
@@ -35,14 +35,17 @@ export function renderStages(raw: StatusReport, stages: readonly Stage[], style:
   return `${diagnosis}Stages, each run only if it is still needed:\n${wrapLines(list, style, '     ')}\n`
 }
 
-/** Renders only the verdict, and the stages if there are several. */
+/** Renders a short opening for `runbook repair`: the cluster's health and, if the repair has several stages, their names. */
 export function renderBriefStages(raw: StatusReport, stages: readonly Stage[], style: Style): string {
   const numbered = stages.map((stage, i) => `(${i + 1}) ${describeStage(stage)}`)
   const list = stages.length > 1 ? [`Stages: ${numbered.join('; ')}`] : []
   return wrapLines([formatHeadline(escapeStringsDeep(raw), MAX_NAMES_IN_VERDICT), ...list], style)
 }
 
-/** Renders the verdict that the earlier stages have led to, before a stage that gives up hosts. */
+/**
+ * Renders the cluster's current health before a repair stage that declares hosts lost. If clients are being served by now, adds
+ * that the user can decline the stage and wait for the hosts instead.
+ */
 export function renderVerdictBeforeLoss(raw: StatusReport, style: Style): string {
   const isServed = raw.verdict === 'ok' || raw.verdict === 'at risk'
   const patience = isServed
@@ -59,12 +62,15 @@ interface Ending {
   readonly isDone: boolean
   readonly hasRunStages: boolean
   readonly hasGivenUpHosts: boolean
-  /** A task that the stages have left to a person, and that no check of the hosts would show. */
+  /** A manual follow-up task that `runbook status` cannot detect, such as a DNS change after a load balancer was replaced. */
   readonly reminder?: string | undefined
   readonly commands: { readonly status: string; readonly repair: string }
 }
 
-/** Two tasks for a person, such as a host and the storage, are named together. */
+/**
+ * Returns the most urgent advice. If the top two are both manual tasks, such as fixing a host and the storage, they are joined
+ * into one piece of advice.
+ */
 function reduceToMostUrgentAdvice([mostUrgent, runnerUp]: readonly Advice[]): readonly Advice[] {
   if (!mostUrgent) return []
   if (runnerUp && isManualTask(mostUrgent) && isManualTask(runnerUp)) {
@@ -76,14 +82,18 @@ function reduceToMostUrgentAdvice([mostUrgent, runnerUp]: readonly Advice[]): re
 
 const hasCommand = ({ next }: Advice): boolean => next.some(line => !isExplainCommand(line))
 
-/** Renders the verdict after a repair, and what is left for a person. It never names the repair as `next:`, which would go in a circle. */
+/**
+ * Renders the cluster's health after `runbook repair`, and what the user still has to do. Advice that the repair itself would
+ * carry out is omitted, because suggesting `runbook repair` as the `next:` command would send the user in a circle.
+ */
 export function renderRepairEnd(
   raw: StatusReport,
   { isDone, hasRunStages, hasGivenUpHosts, reminder, commands }: Ending,
   style: Style,
 ): string {
   const tasks = raw.advice.filter(({ isRepair }) => !isRepair)
-  // Once a host is given up, or while clients are refused, the way on without it matters as much as the wait for it.
+  // The most urgent advice may be to wait for a host. If the repair has already declared a host lost, or the cluster is down,
+  // then how to continue without the host is just as important, so show that advice too.
   const otherWays = chooseAdviceToShow(tasks).filter(
     (one, i) => i > 0 && (hasGivenUpHosts || raw.verdict === 'down') && !hasCommand(one),
   )

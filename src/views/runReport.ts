@@ -1,4 +1,4 @@
-// The report of a run. Each section is a function of the plan and the journal.
+// Builds the human-readable report of a run. All sections are derived from the plan and the run's event log.
 import { formatScalar } from './waiting.ts'
 import { hasLateCondition } from '../plan/actionKinds.ts'
 import { allowsSkip } from '../plan/questions.ts'
@@ -32,7 +32,7 @@ export interface RunRecord {
   readonly run: Run
   readonly events: readonly Event[]
   readonly inputs: readonly (readonly [name: string, value: string])[]
-  /** What became of the run later, or how it came about, in a sentence each. */
+  /** Sentences about the run's history, such as 'It was abandoned.' or which earlier run it continues. */
   readonly remarks: readonly string[]
   readonly provenance: readonly (readonly [label: string, value: string])[]
 }
@@ -94,7 +94,7 @@ const tableUnlessEmpty = (head: readonly string[], rows: readonly (readonly Cell
 const formatTimeBetween = (from?: string, to?: string): string =>
   from === undefined || to === undefined ? '' : formatDuration((Date.parse(to) - Date.parse(from)) / 1000)
 
-/** An attempt that was killed lasted until its last event. */
+/** Lists the first start and each resume of a run. A killed attempt logs no end, so its last event counts as its end time. */
 function listAttempts(events: readonly Event[]) {
   const attempts: { by: string; startedAt: string; endedAt: string; outcome?: Ending }[] = []
   for (const [i, event] of events.entries()) {
@@ -146,7 +146,7 @@ function listDecisions({ plan, events }: RunRecord): readonly (readonly string[]
     }
     if (event.kind === 'assumed')
       add(event.by, `Did '${getTitle(event.step)}' complete?`, formatScalar(event.done))
-    // Each attempt repeats the waivers of the earlier ones.
+    // A resumed run logs all previously waived checks again, so list each check just the first time that it appears.
     for (const { check, reason, by } of (event.kind === 'run-started' && event.waivers) || []) {
       if (!waived.has(check)) add(by, `Waive the check '${check}'?`, `yes: ${reason}`)
       waived.add(check)

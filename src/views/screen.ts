@@ -16,7 +16,7 @@ const RESTORE_CURSOR = '\u001B8'
  * neither scrolls the screen nor moves the next frame.
  */
 export function createScreen({ stream }: Terminal) {
-  // listr2's ProcessOutput would also listen for signals, which are the run's to handle.
+  // We avoid listr2's ProcessOutput class, because it installs signal handlers, and runbook must handle signals itself.
   const output = new ProcessOutputStream(stream)
   const buffered: string[] = []
   let height = 0
@@ -39,7 +39,10 @@ export function createScreen({ stream }: Terminal) {
       output.write(`${toTop}\u001B[?7l${content}\u001B[?7h\u001B[J${rest}`)
       height = lines.length
     },
-    /** @param erases true if the frame will be drawn again further down, so that this one would be left behind outdated */
+    /**
+     * Stops drawing and releases the terminal.
+     * @param erases true to erase the frame, so that no stale copy remains when drawing later resumes further down
+     */
     end(erases = false): void {
       if (!open) return
       open = false

@@ -1,4 +1,7 @@
-/** The two sides of the diff of a file with secrets. Neither has any text that only the host's copy has. */
+/**
+ * Prepares the old and new text for the diff of a file that contains secrets. Text that exists only in the host's copy of the
+ * file is never shown, because it may be an old secret.
+ */
 import { showValue } from '../plan/show.ts'
 import { abbreviateReference } from '../plan/sopsFile.ts'
 import type { Value } from '../plan/step.ts'
@@ -22,15 +25,18 @@ function nameSecret(value: Value): string | undefined {
   return inner && `${inner} | json`
 }
 
-/** A piece of a file as it is shown, and as it will be written. The latter is undefined if only the run knows it. */
+/**
+ * A fragment of a file's content. `shown` has placeholders instead of secrets. `written` is the real text, or undefined if that
+ * is not known until the run.
+ */
 export interface Piece {
   readonly shown: string
   readonly written: string | undefined
 }
 
 /**
- * Returns the host's copy of a file as a diff may show it. A line that the new file has too appears as the playbook wrote it,
- * with placeholders. Every other line is hidden, since it may have an old secret that nobody here knows.
+ * Returns the old side of a diff: the host's copy of a file, made safe to display. A line that is also in the new file is shown
+ * with placeholders for its secrets. Every other line is hidden, because it may contain an old secret that we cannot recognize.
  */
 export function hideLinesOfHost(hostText: string, pieces: readonly Piece[]): string {
   const knownLines = joinPiecesIntoLines(pieces).flatMap(({ shown, written }) =>
@@ -49,7 +55,10 @@ export function hideLinesOfHost(hostText: string, pieces: readonly Piece[]): str
   return result.join('\n')
 }
 
-/** A secret with line breaks, such as a key, stays on the one line of its placeholder. */
+/**
+ * Regroups a file's fragments into one piece per displayed line. A multi-line secret such as a private key counts as part of one
+ * line, because it is displayed as a one-line placeholder.
+ */
 function joinPiecesIntoLines(pieces: readonly Piece[]): readonly Piece[] {
   const lines: Piece[] = []
   const append = ({ shown, written }: Piece): void => {

@@ -29,7 +29,7 @@ export interface ShortLogOptions {
   readonly endedEarlier: ReadonlySet<StepId>
   /** Path of the complete log file, which has every command and its output. */
   readonly fullLog: string
-  /** True to log no step that ends, and to name the complete log only if the run does not succeed. */
+  /** True to omit the log lines for finished steps. The path of the full log is then printed only if the run does not succeed. */
   readonly isBrief?: boolean
 }
 
@@ -42,7 +42,7 @@ interface EndedStep {
 }
 
 interface LineProgress {
-  /** The steps that share the line, in the plan's order. */
+  /** The steps that are reported together on this log line, in plan order. */
   readonly steps: StepGroup['steps']
   readonly hidesNoOps: boolean
   /** The steps that have ended, and are not logged yet. */
@@ -51,8 +51,8 @@ interface LineProgress {
 }
 
 /**
- * Logs a line for each group of steps that ended, and for each step that failed. Times are UTC.
- * Where hosts take turns at a custom step, each host gets its own line.
+ * Creates a compact log, with one line for each finished group of similar steps and one for each failed step. Times are UTC. If
+ * hosts run a user-defined step one after another, each host gets its own line.
  */
 export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): View {
   const plan = escapePlanForDisplay(rawPlan)
@@ -81,7 +81,10 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
       logSteps(at, inPlanOrder, summarizeStepResults(alike))
     }
   }
-  /** Logs the lines that were begun before this one, and that hold back a step of one of the hosts. */
+  /**
+   * A log line is buffered until all its steps have ended. This prints the buffered lines that are older than `progress` and
+   * involve any of `hosts`, so that each host's steps are logged in order.
+   */
   const flushEarlierLines = (at: string, progress: LineProgress, hosts: ReadonlySet<HostName>): void => {
     for (const held of heldLines) {
       if (held === progress) return

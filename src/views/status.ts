@@ -13,7 +13,7 @@ export type ReportedFinding = Pick<StoredFinding, 'code' | 'severity' | 'message
 export interface MachineReport {
   readonly name: string
   readonly at: string
-  /** `recipe` repeats the advice, for readers of the JSON that look for it there. */
+  /** The health of each component. `recipe` duplicates the first entry of `advice`, for JSON consumers that expect it here. */
   readonly health: readonly (ProductHealth & { readonly recipe?: string })[]
   readonly rows: readonly StatusRow[]
   readonly quorums: { readonly [name: string]: Margin }
@@ -41,33 +41,36 @@ export interface StatusReport extends MachineReport {
     | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
     | { readonly is: 'unverified'; readonly set: string }
     | { readonly is: 'none' | 'unknown'; readonly restored?: string }
-  /** The reason why the newest backup was not seen in its store. */
+  /** If the newest backup could not be found in the backup store, the reason why. */
   readonly backupUnseen?: string
   readonly backupFlaws?: readonly {
     readonly is: 'marked' | 'damaged' | 'missing' | 'incomplete' | 'failed' | 'trial' | 'repository'
     readonly set: string
     readonly text: string
-    /** The volume or service that a mark or a failed trial is about. */
+    /** The volume or service in which the backup detected data loss, or whose test restore failed. */
     readonly data?: string
   }[]
-  /** The restic repository. `checkAgeSeconds` is absent if it has passed no check. */
+  /** The state of the restic backup repository. `checkAgeSeconds` is absent if the repository has never been verified. */
   readonly backupRepository?: {
     readonly isDamaged: boolean
     readonly lostSets: number
     readonly checkAgeSeconds?: number
   }
-  /** The warnings with which data was copied or dumped into the newest backup set, each with its text. */
+  /** Warnings that were raised while a volume or service was being saved into the newest backup. */
   readonly backupCaveats?: readonly { readonly data: string; readonly code: string; readonly text: string }[]
   readonly lastRestore?: LastRestore
-  /** The data that can be restored on trial, with the newest backup set that has passed. `seconds` is the time that this took. */
+  /**
+   * The volumes and services that support a test restore. `passed` describes the newest backup that was test-restored
+   * successfully, and `seconds` is how long that test restore took.
+   */
   readonly backupTrials?: readonly {
     readonly data: string
     readonly warning?: string
     readonly passed?: { readonly set: string; readonly ageSeconds: number; readonly seconds: number }
   }[]
-  /** Further errors with which repairs would be refused. They say nothing about the cluster's health. */
+  /** Errors that would make runbook refuse a repair. They do not affect the reported health of the cluster. */
   readonly refusals?: readonly ReportedFinding[]
-  /** The errors that refuse `apply`, and that only an edit of the playbook or a person can end. */
+  /** Errors that block `runbook apply`, and that runbook cannot repair: they need a playbook edit or manual work. */
   readonly risks?: readonly ReportedFinding[]
   readonly recipes?: readonly string[]
   /** Disaster-recovery drills that have not run on real hosts within their required interval. */
@@ -78,15 +81,15 @@ export interface StatusReport extends MachineReport {
     readonly hosts: readonly string[]
     readonly endedBy: string
   }
-  /** The keys in which the playbook differs from what was applied. */
+  /** The playbook keys that have been edited since the playbook was last applied. */
   readonly unapplied?: readonly string[]
   readonly edit?: Edit
-  /** The steps that would be due even without the edit. */
+  /** If the playbook has unapplied edits: the steps that `runbook apply` would run even without those edits. */
   readonly driftBesideEdit?: MachineReport['drift']
-  /** The releases that a restore has taken back, each as `IMAGE of SERVICE`. */
+  /** Deployments that were undone by restoring an older backup, each in the form `IMAGE of SERVICE`. */
   readonly lostReleases?: readonly string[]
   readonly freeze?: { readonly by: string; readonly since: string; readonly reason: string }
-  /** The hosts that are cut off as those of a copy, and the command that ends this on each. */
+  /** Hosts whose containers are isolated because they run a copy of another cluster, and the command that ends the isolation. */
   readonly isolation?: { readonly hosts: readonly string[]; readonly endedBy: string }
   /** The run that has locked the hosts. `interrupted` is true if its process died before the run ended. */
   readonly run?: {
@@ -94,7 +97,7 @@ export interface StatusReport extends MachineReport {
     readonly interrupted: boolean
     readonly by: string
     readonly since: string
-    /** The run's state, such as 'resumable', and sentences that say why and what a person can do. */
+    /** The run's state, such as 'resumable'. `advice` explains that state, and what the user can do about it. */
     readonly state: string
     readonly advice: string
   }
@@ -109,27 +112,27 @@ export interface Cause {
   readonly hosts: readonly string[]
   /** Set for a single host. */
   readonly address?: string
-  /** Set if the hosts are all those of one site. */
+  /** The name of the site, such as a data centre, if the problem affects all hosts of exactly that site. */
   readonly site?: string
-  /** For how long the swarm or a balancer has seen the hosts down. */
+  /** How long the hosts have been down, according to the swarm or a load balancer. */
   readonly seconds?: number
 }
 
 export interface Advice {
-  /** An imperative that begins in lower case. */
+  /** The advice as an instruction that starts in lower case, such as 'set up the load balancer'. */
   readonly say: string
   readonly next: readonly string[]
-  /** The part of `say` that describes the stage of a repair, if `say` has more. The JSON leaves it out. */
+  /** A shorter form of `say`, which `runbook repair` prints as a stage heading. Omitted from `--json` output. */
   readonly heading?: string
-  /** True if this need not wait for the advice before it. The JSON leaves it out. */
+  /** True if the user can follow this advice without first finishing the previous advice. Omitted from `--json` output. */
   readonly canRunMeanwhile?: true
-  /** The advice holds only if these hosts are gone for good. */
+  /** Hosts that this advice declares lost. The user should follow the advice only if these hosts will never come back. */
   readonly givesUp?: readonly string[]
-  /** The way back as data, which the JSON leaves out. */
+  /** A structured description of the repair that this advice recommends. Omitted from `--json` output. */
   readonly repair?: Repair
-  /** True if the first command shows the plan of `apply`. The JSON leaves it out. */
+  /** True if the first command in `next` shows what `runbook apply` would change. Omitted from `--json` output. */
   readonly showsPlan?: boolean
-  /** True if `runbook repair` does this. */
+  /** True if `runbook repair` can carry out this advice automatically. */
   readonly isRepair?: true
 }
 
@@ -164,7 +167,7 @@ export function isManualTask({ next: commands, givesUp: hostsToDeclareLost }: Ad
   return commands.length === 0 && !hostsToDeclareLost
 }
 
-/** Picks the one thing to do. If that is no command, what follows it is shown too. */
+/** Picks the most urgent advice. If that advice has no command to run, also picks the next advice that is not a manual task. */
 export function chooseAdviceToShow([mostUrgent, ...lessUrgent]: readonly Advice[]): readonly Advice[] {
   if (!mostUrgent) return []
   const { next: commandsToType } = mostUrgent
@@ -180,13 +183,13 @@ export function renderStatusJson(report: StatusReport): string {
   return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.status/1', ...report, advice }))}\n`
 }
 
-/** The last time that a set was restored whole, by a drill or for real. */
+/** The most recent full restore of a backup, whether in a disaster-recovery drill or in a real recovery. */
 export interface LastRestore {
   readonly set: string
   readonly at: string
   readonly ageSeconds: number
   /** The time that it took. */
   readonly seconds: number
-  /** The cluster that got the set. */
+  /** Name of the cluster into which the backup was restored. */
   readonly into: string
 }

@@ -1,4 +1,4 @@
-/** The forms of `runbook status` that machines read: a line of a log, a monitoring plugin's line, and Prometheus' gauges. */
+/** Machine-readable output of `runbook status`: a log line, a Nagios-style plugin result, and Prometheus metrics. */
 import type { Verdict } from '../compile/endpoint.ts'
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { type Sample, formatGauge } from './gauge.ts'
@@ -26,7 +26,7 @@ export function renderStatusLine(rawReport: StatusReport): string {
   return [headline, ...verdicts, ...quorumCounts, ...drift, ...forClients].join('; ')
 }
 
-/** The index of a state is its exit code: https://www.monitoring-plugins.org/doc/guidelines.html */
+/** Nagios-style plugin states, indexed by exit code: https://www.monitoring-plugins.org/doc/guidelines.html */
 const PLUGIN_STATES = ['OK', 'WARNING', 'CRITICAL', 'UNKNOWN'] as const
 const PLUGIN_CODES: { readonly [verdict in Verdict]: number } = {
   ok: 0,
@@ -41,7 +41,7 @@ export interface PluginResult {
   readonly code: number
 }
 
-/** A `|` would begin the line's performance data. */
+/** Formats a monitoring plugin's output. Any `|` is replaced, because the text after it would be parsed as performance data. */
 export function renderPluginResult(verdict: Verdict, text: string): PluginResult {
   const code = PLUGIN_CODES[verdict]
   return {
@@ -55,7 +55,7 @@ export function renderStatusForPlugin(report: StatusReport): PluginResult {
   return renderPluginResult(report.verdict, text)
 }
 
-/** What could not be told has no sample, so that it is never read as down. */
+/** Renders Prometheus metrics. Anything whose state is unknown gets no sample, because a 0 would be mistaken for "down". */
 export function renderStatusMetrics(report: StatusReport, hosts: readonly string[]): string {
   const { name: cluster, services, data, backup, backupFlaws = [], backupTrials = [], rows, run } = report
   const gauge = (name: string, help: string, samples: readonly Sample[]): string =>

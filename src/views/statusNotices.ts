@@ -2,7 +2,10 @@ import { formatHostRanges } from './hostRanges.ts'
 import { formatUtcTime } from './layout.ts'
 import type { StatusReport } from './status.ts'
 
-/** Words what holds the hosts, whatever their health: a run, a freeze, the isolation of a copy, or a drill's fault. */
+/**
+ * Describes conditions that restrict the hosts regardless of their health: a run that holds the lock, a change freeze, the
+ * network isolation of a cluster copy, or a fault that a drill has injected.
+ */
 export function listNotices({ run, freeze, isolation, drillFaults }: StatusReport): readonly string[] {
   const notices: string[] = []
   const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'

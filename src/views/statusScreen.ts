@@ -20,10 +20,10 @@ import { renderStatusTables } from './statusTables.ts'
 import { formatHeadline } from './statusVerdict.ts'
 
 export interface ScreenOptions {
-  /** The `status` command of this playbook, to which the screen adds flags. */
+  /** The `runbook status` command line for this playbook. Hints in the output append flags such as `--verbose` to it. */
   readonly command: string
   readonly verbose?: boolean | undefined
-  /** True if a person reads along, who can be advised to watch. A script would never get past that command. */
+  /** True if the output may suggest `--watch`. That suits a person, but a script that runs the suggested commands would hang. */
   readonly mayWatch?: boolean
 }
 
@@ -32,12 +32,12 @@ const MAX_LINES = 20
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
 const MIN_HEIGHT_FOR_LINE_PER_PART = 2 * MIN_ROW_LINES - 1
-/** Height of the shortest table: a line each for the services, the data and the backup. */
+/** Minimum height of the status table: one line for the services, one for the data and one for the backup. */
 const SHORTEST_TABLE_LINES = 3
 const MAX_NAME_WIDTH = 32
 const MAX_NAMES_IN_VERDICT = 3
 
-/** A line of a row: a text, then names. Those that do not fit are counted. */
+/** Part of a status table row: a text followed by a list of names. Names that do not fit are replaced with a count. */
 type RowPart = readonly [text: string, names?: readonly string[]]
 type RowLayout = 'twoLinesPerPart' | 'oneLinePerPart' | 'oneLinePerRow'
 
@@ -55,12 +55,13 @@ export function renderStatusScreen(
   const notices = [...listNotices(report), ...listWaitingChanges(report)].flatMap(text => clip(text, 2))
   const adviceLines = renderAdvice(raw, options, columns)
   const advice = addGap(suggestRepairIfNoCommandIsNamed(adviceLines, raw, options.command))
-  // A terminal wraps a long command, which is left whole so that it can be copied.
+  // Long commands are not wrapped here, so that they can be copied. The terminal wraps them, so count those extra lines.
   const adviceHeight = advice.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0)
   const screenHeight = report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
   const limit = options.verbose ? Infinity : screenHeight
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
-  // In an incident, the blank lines give way before any problem does. Footer and advice have one each.
+  // If the cluster is unhealthy, we would rather drop blank lines than hide a problem, so count blank lines as free space. The
+  // `+ 2` stands for the blank lines above the footer and above the advice.
   const blanks = report.verdict === 'ok' ? 0 : gaps + 2
   const free = limit - verdict.length - notices.length - adviceHeight - gaps + blanks
   const tail = options.verbose
@@ -122,7 +123,7 @@ function renderCauses(causes: readonly Cause[], room: number, columns: number): 
   return lines
 }
 
-/** Words the difference between the playbook and what runs. */
+/** Returns a sentence that says in which keys the playbook differs from what is running on the hosts. */
 export function describeEdit({ is, keys, upgrades = {} }: Edit): string {
   const names = keys.map(key => (upgrades[key] === undefined ? key : `${key} (upgrade to ${upgrades[key]})`))
   const list = joinFirstNames(names, MAX_NAMES_IN_VERDICT)
@@ -136,7 +137,10 @@ function listWaitingChanges({ edit, lostReleases = [] }: StatusReport): readonly
   return [...(edit ? [describeEdit(edit)] : []), ...(lostReleases.length > 0 ? [lost] : [])]
 }
 
-/** Renders a row for each service, then those for data and backup. If room is short, services that work give way first. */
+/**
+ * Renders the status table: a row per service, then the data and backup rows. If space is short, healthy services are hidden
+ * first.
+ */
 function renderRows(report: StatusReport, room: number, style: Style): readonly string[] {
   const rank = ({ state, hasClients }: ServiceReport): number =>
     (state === 'served' ? 2 : 0) + (hasClients ? 0 : 1)
@@ -197,7 +201,7 @@ function wrapWithAsManyNamesAsFit(
 }
 
 function formatMembers(members: Members | undefined, isServed: boolean, width: number): string {
-  // Without a quorum no member counts as up, although some may run.
+  // If the quorum is lost, every member is reported as down even if it is running, so a count would be misleading.
   if (!members || members.spare < 0) return ''
   const { noun, up, of, spare } = members
   const count = `${up} of ${pluralize(of, noun)}`
@@ -243,7 +247,8 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
     verdict,
   } = report
   if (!backup) return [['none in the playbook']]
-  // The advice names the backup set, which it has from the store.
+  // If the hosts' list of backups was lost along with the data, omit this row. The advice printed below names the backup to
+  // restore, which it looks up in the backup store.
   const wereRecordsLostWithData = verdict === 'data lost' && !('set' in backup)
   if (wereRecordsLostWithData) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
@@ -260,7 +265,7 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
   ]
 }
 
-/** A weekly check, with a day to spare. */
+/** The restic repository should be verified weekly. It is reported as overdue after a week plus one day of grace. */
 const MAX_CHECK_AGE_SECONDS = 8 * 86_400
 
 function describeRepository({ backupRepository }: StatusReport): readonly RowPart[] {
@@ -336,7 +341,7 @@ function renderFooter(
     ? `${pluralize(changes.length, 'change')} (${changes[0].title}${changes.length > 1 ? ', ...' : ''})`
     : withoutChanges
   const ofNotes = notes[0] ? `${pluralize(notes.length, 'note')}: ${notes[0].message}` : undefined
-  // In an outage most steps are due or unknown, which says nothing new.
+  // During an outage, most steps are pending or cannot be checked, so the line about drift from the playbook would be noise.
   const showsDrift =
     report.verdict === 'ok' ||
     (report.verdict === 'at risk' && changes.length > 0 && Object.keys(report.unreachable).length === 0)
@@ -350,7 +355,7 @@ function renderFooter(
   return footer.length <= room ? footer : ['', more]
 }
 
-/** Renders the verdict, its first cause and the advice, for the end of another command's screen. */
+/** Renders a short form of `runbook status` for other commands to print at their end: health, first problem and advice. */
 export function renderShortStatus(
   raw: StatusReport,
   options: ScreenOptions,
@@ -365,7 +370,10 @@ export function renderShortStatus(
   return [...head.flatMap(text => wrapText(text, columns, '  ')), ...renderAdvice(raw, options, columns)]
 }
 
-/** Renders what to do, and its commands, and cuts neither. `--verbose` adds the commands for doing it by hand, and those of all later advice. */
+/**
+ * Renders the advice and its commands, which are never truncated. `--verbose` adds the manual alternative to `runbook repair`,
+ * and the commands of all less urgent advice.
+ */
 function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number): readonly string[] {
   const { verdict, unreachable } = raw
   const advice = raw.advice.map(one => ({ ...escapeStringsDeep(one), say: one.say }))
@@ -374,12 +382,14 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
   const isWaiting = Object.keys(unreachable).length > 0
   const lines = chosen.flatMap((one, i) => {
     const sentence = capitalize(`${i === 0 && !one.givesUp ? '' : chooseLeadIn(one, isWaiting)}${one.say}`)
-    // A user's procedure keeps its lines. They are indented, so that none can pass for a `next:`.
+    // Advice written by the user may span several lines. Keep the line breaks, but indent the extra lines, so that none of them
+    // can be mistaken for a `next:` command.
     const [head = '', ...more] = sentence.split('\n').map(escapeToOneLine)
     const paragraphs =
       more.length === 0 ? [head.replace(/\.?$/, '.')] : [head, ...more.map(line => `  ${line}`)]
     const text = paragraphs.flatMap(paragraph => wrapText(paragraph, columns, '  '))
-    // Whoever types the first command without reading must give up no host. `repair` asks first.
+    // A user may run the first suggested command without reading. If that command would declare a host lost, suggest `--watch`
+    // before it. `runbook repair` needs no such guard, because it asks for confirmation.
     const following = chosen[i + 1]
     const watch = mayWatch && following?.givesUp && !following.isRepair ? [`${command} --watch`] : []
     const byHand = one.isRepair && !verbose ? [] : one.next

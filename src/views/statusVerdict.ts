@@ -1,16 +1,16 @@
-/** Words the first line of `runbook status`, for people and for monitoring. */
+/** Formats the first line of `runbook status`, which sums up the cluster's health, for terminals and for monitoring systems. */
 import type { Members, ServiceReport, Verdict } from '../compile/endpoint.ts'
 import { joinFirstNames } from '../plan/collections.ts'
 import type { StatusReport } from './status.ts'
 
-/** The parts in which the first line of a screen differs from that of monitoring output, which must never change. */
+/** The wording that differs between the terminal and the monitoring output. The monitoring text must never change. */
 interface VerdictWording {
   readonly failedTestRestore: string
   readonly tasksRun: string
   readonly lacksSpare: (members: Members) => boolean
 }
 
-/** Words the verdict for monitoring, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
+/** Formats the cluster's health for monitoring systems, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
 export function formatVerdict(report: StatusReport): string {
   return describeVerdict(report, Infinity, {
     failedTestRestore: 'The trial restore failed',
@@ -19,7 +19,10 @@ export function formatVerdict(report: StatusReport): string {
   })
 }
 
-/** Words the verdict for a screen. A group that has removed its lost members still counts as having no spare. */
+/**
+ * Formats the cluster's health for the terminal. If failed members were removed and the remaining members cannot tolerate another
+ * failure, this text still says "no … to spare", unlike the monitoring text.
+ */
 export function formatHeadline(report: StatusReport, maxNames: number): string {
   const hasUnreachableHost = ({ noun }: Members): boolean =>
     report.rows.some(({ item, host = '' }) => item.includes(noun) && Object.hasOwn(report.unreachable, host))
@@ -71,7 +74,7 @@ function describeImpactOnClients(
   if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
   if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'
   if (clientFacing.length === 0) return 'Some hosts need attention.'
-  // Images count as lost from the first tag on.
+  // Images are reported as lost as soon as a single tag is missing, so clients may still be able to pull most of them.
   if (lost.includes('images')) return 'Clients cannot get the part that is missing.'
   if (verdict === 'data lost') return 'No client can get that data.'
   const groups = bottomUp.flatMap(service => service.members ?? [])

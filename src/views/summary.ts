@@ -25,24 +25,24 @@ export interface RunReport {
   readonly plan: Plan
   readonly run: Run
   readonly tookSeconds: number
-  /** Current state of each quorum. Undefined if the hosts were not, or could not be, queried. */
+  /** Current state of each cluster's quorum. Undefined if querying the hosts failed or was not attempted. */
   readonly quorums?: { readonly [name: string]: Margin }
-  /** The first line of `status` after a run that has ended early, if it could be read. */
+  /** For a run that ended early: the first line of `runbook status`, which says whether the cluster is still healthy. */
   readonly verdict?: string
   /** Returns the likely cause of a step's failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
   readonly fidelity?: Fidelity
-  /** True to count the commands also if the run has followed its plan. */
+  /** True to always print how many commands ran as planned. By default, a run that followed its plan omits that line. */
   readonly isVerbose?: boolean
-  /** The output of the steps whose output is a result, by the id of the step. */
+  /** Output lines to print in the run's summary, keyed by step id: the results that steps print for the user, and warnings. */
   readonly results?: ReadonlyMap<string, readonly string[]>
-  /** Lines about the `rescue` and `always` steps that have run or are still due. */
+  /** Summary lines that say which `rescue` and `always` steps have run, and which still need to run. */
   readonly cleanup?: readonly string[]
   readonly waivers?: readonly Waiver[]
   readonly next: string
-  /** True if `next` resumes the run with its original plan, and has no flags. */
+  /** True if the suggested command (`next`) is a plain `runbook resume` without flags, which continues the original plan. */
   readonly isPlainResume?: boolean
-  /** True for a stage of a repair, where the way on is `repair` and not `resume`. */
+  /** True if the run is one stage of `runbook repair`. After a failure, the user should repeat the repair instead of resuming. */
   readonly isStage?: true
 }
 
@@ -76,14 +76,17 @@ function countStepsByOutcome({ plan, run }: RunReport) {
   return tally
 }
 
-/** Lists the planned commands whose step had nothing left to do when its turn came. */
+/** Lists the planned commands that did not run because their step's work turned out to be done already. */
 const listUnneededCommands = ({ fidelity, run }: RunReport) =>
   fidelity?.missing.filter(({ step }) => {
     const { how, skipped } = run.steps.get(step) ?? {}
     return how === 'already' && !skipped
   }) ?? []
 
-/** Compares the run with its plan, if they differ. That a failed run has left commands out is no news. */
+/**
+ * Renders how many commands ran as planned, if the run deviated from its plan. A failed run is expected to leave commands out, so
+ * for a failed run the line appears only if unplanned commands ran.
+ */
 function renderCommandCounts(report: RunReport): readonly string[] {
   const { fidelity, run, isVerbose = false } = report
   if (fidelity === undefined) return []
@@ -94,7 +97,7 @@ function renderCommandCounts(report: RunReport): readonly string[] {
   return isShown ? [formatStepsRunVersusPlanned(fidelity, unneeded)] : []
 }
 
-/** @param folds true to show failures that differ only in their host once */
+/** Renders the summary at the end of a run. If `folds` is true, the same failure on several hosts is shown just once. */
 export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle, folds = false): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
   const { run, plan } = report
@@ -131,7 +134,10 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
   return `${[...lines, ...(report.next === '' ? [] : [`next: ${style.bold(report.next)}`])].join('\n')}\n`
 }
 
-/** Renders the end of a run after which a repair goes on: one line if it is done, and no command in any case. */
+/**
+ * Renders the summary of one stage of `runbook repair`. A successful stage gets just one line. No next command is suggested,
+ * because the repair continues by itself.
+ */
 export function renderStageSummary(report: RunReport, style: Style, isBrief = false): string {
   if (report.run.outcome !== 'done')
     return renderRunSummary({ ...report, next: '', isStage: true }, style, isBrief).trimStart()
@@ -294,7 +300,10 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
   )
 }
 
-/** Returns the reason and its details, without the scripts behind `assert` and `register`. */
+/**
+ * Returns the reason for a step's failure, followed by detail lines. The internal shell scripts that implement `assert` and
+ * `register` are left out, because the user did not write them.
+ */
 function explainFailure(step: Step, failure: Failure, run: Run): readonly [string, ...string[]] {
   if (step.kind === 'step.assert' && failure.why === 'exit') {
     const help = 'help: a plain resume would check the same values again'
@@ -358,7 +367,10 @@ function renderWhetherClusterIsSafe({ quorums, verdict }: RunReport, style: Styl
   ]
 }
 
-/** Never says yes, since quorums do not show that clients are served or that their data is there. */
+/**
+ * Answers "Is the cluster safe?" from the quorums. The answer is never a plain yes, because an intact quorum does not prove that
+ * clients are served or that no data was lost.
+ */
 function judgeByQuorums(quorums: RunReport['quorums'], style: Style): string | undefined {
   if (quorums === undefined) return 'The hosts could not be queried; `runbook status` tries again.'
   const groups = Object.entries(quorums)

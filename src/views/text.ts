@@ -23,11 +23,11 @@ import { renderRuntimeValues } from './unknowns.ts'
 
 export interface TextOptions {
   readonly commands?: boolean
-  /** True to fold many warnings or steps that are alike. The command must have `--verbose`, which shows them all. */
+  /** True to collapse long lists of similar warnings or steps. The command must support `--verbose`, which shows them all. */
   readonly folds?: boolean
   /** A closing line that tells the user which flag prints the full commands. */
   readonly hint?: string
-  /** True if the command ends with this plan, and so can say that it has changed nothing. */
+  /** True if the command exits after printing the plan. The footer can then say that nothing was changed. */
   readonly isDryRun?: boolean
 }
 
@@ -84,8 +84,9 @@ export function renderPlanHeader(rawReport: PlanReport, style: Style = plainStyl
 }
 
 /**
- * Renders a stage of a repair: its duration, a line for each kind of cost, and its own warnings.
- * @param isUnagreed true if the stage will stop for lack of consent, so that only its losses matter
+ * Renders the heading of one stage of `runbook repair`: its duration, its impact (such as downtime), and its warnings.
+ * @param isUnagreed true if the stage will not run because the user has not consented. The impact then lists just the data that
+ * the stage would delete.
  */
 export function renderStageHeader(rawReport: PlanReport, style: Style, isUnagreed: boolean): string {
   const report = escapeReportForDisplay(rawReport)

@@ -1,6 +1,9 @@
 import type { Plan, Step, StepId } from '../plan/step.ts'
 
-/** Returns a test for whether hosts take turns at some steps, which are in the plan's order: the last one waits for the first. */
+/**
+ * Returns a function that tells whether some steps, given in plan order, run one after another instead of in parallel. It checks
+ * whether the last step depends on the first, directly or indirectly.
+ */
 export function createTurnTest(plan: Plan): (steps: readonly [Step, ...Step[]]) => boolean {
   const positions = new Map(plan.steps.map(({ id }, position) => [id, position]))
   const getPosition = (id: StepId): number => positions.get(id) ?? -1
