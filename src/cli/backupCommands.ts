@@ -2,7 +2,10 @@ import type { Io } from '../adapters/terminal/io.ts'
 import { type CommandEntry, defineCommand } from './commandEntry.ts'
 import { runFlags } from './flags.ts'
 
-/** Passes `--backup` on as `set`, which is what the workflows and the journals call a backup's name. */
+/**
+ * Wraps a command handler so that it receives the `--backup` flag as `args.set`. Internally and in stored run logs, the name of a
+ * backup is called `set`.
+ */
 function withBackupAsSet<Args>(handler: (args: Args, io: Io) => Promise<number>) {
   return (args: Args & { readonly backup?: string }, io: Io) => handler({ ...args, set: args.backup }, io)
 }

@@ -20,13 +20,16 @@ export interface CommandEntry {
   /** The command's positional arguments, by the names that they have in its usage string. */
   readonly positionals?: { readonly [name: string]: PositionalArgument }
   readonly flags: readonly FlagName[]
-  /** True to add `-i` to a command without `--set`. Every command with `--set` loads a playbook, and so gets it anyway. */
+  /**
+   * True if the command accepts `-i` (an inventory file). A command that has the `--set` flag need not declare this: such a
+   * command loads a playbook, so it gets `-i` automatically.
+   */
   readonly takesInventory?: true
   /** True if the words after `--` are a command to run. Other commands refuse such words. */
   readonly takesCommand?: true
   /** Command-specific overrides for the definition of a flag. */
   readonly flagOverrides?: { readonly [flag in FlagName]?: Partial<Flag> }
-  /** Description of the required arguments, for the error message when they are missing. */
+  /** Describes the required arguments, such as 'a playbook'. Used in the error message when the user omits them. */
   readonly requiredArguments?: string
   /** Arguments that tell a handler which of its subcommands was typed. */
   readonly fixedArgs?: { readonly [name: string]: string | boolean }
@@ -58,7 +61,10 @@ type PositionalOf<
   Name extends keyof Entry['positionals'] & string,
 > = Entry['usage'] extends `${string}[${Name}..]` ? readonly string[] : ValueOf<Entry['positionals'][Name]>
 
-/** The arguments that the parser makes of an entry. A flag with a default and a `<positional>` are always there. `--set` goes to `Io`. */
+/**
+ * The type of the arguments object that the parser passes to a command's handler. Required positionals and flags with a default
+ * value are never undefined. `--set` is left out, because the handler receives those values through `Io`.
+ */
 type ArgsOf<Entry extends CommandEntry> = {
   [Name in Exclude<Entry['flags'][number], 'set'> as CamelCase<Name>]?: ValueOf<FlagOf<Entry, Name>>
 } & {
@@ -76,7 +82,10 @@ type ArgsOf<Entry extends CommandEntry> = {
   ]: PositionalOf<Entry, Name>
 } & (Entry extends { fixedArgs: infer Fixed } ? Fixed : unknown)
 
-/** Returns the entry. Does not compile unless its usage and flags give the handler its arguments, with their types. */
+/**
+ * Defines a CLI command. It is a compile error if the handler expects an argument that the command's usage string and flags do
+ * not provide, or provide with a different type.
+ */
 export function defineCommand<const Entry extends CommandEntry>(
   entry: Entry & { readonly load: () => Promise<CommandHandler<ArgsOf<NoInfer<Entry>>>> },
 ): CommandEntry {
@@ -86,7 +95,10 @@ export function defineCommand<const Entry extends CommandEntry>(
 /** The arguments that may name a playbook, a drill or a saved plan. */
 const FILE_ARGUMENTS = ['file', 'more', 'playbook', 'scenario', 'run']
 
-/** Adds `-i` to a command. Its value is remembered for the files that the command names, before the handler starts. */
+/**
+ * Adds the flag `-i` (an inventory file) to a command. Before the handler runs, the inventory is registered for each file on the
+ * command line, so that the inventory is used when that file is loaded.
+ */
 function withInventoryFlag(entry: CommandEntry & Pick<Required<CommandEntry>, 'load'>): CommandEntry {
   const load = async (): Promise<CommandHandler<{ readonly [name: string]: unknown }>> => {
     const handler = await entry.load()

@@ -23,7 +23,7 @@ const runId = { run: { describe: 'The ID of the run; defaults to the latest run'
 const unfold = { describe: 'List every warning and step instead of grouping similar ones' }
 const savePlan = { alias: ['o', 'save-plan'] }
 
-/** All commands, in the order of the reference. `help.ts` puts them into groups. */
+/** All CLI commands, in the order in which the reference manual lists them. The help screen has its own grouping. */
 export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'validate <file> [more..]',

@@ -3,14 +3,14 @@ import type { CommandEntry } from './commandEntry.ts'
 import { commandTable, getCommandName } from './commandTable.ts'
 import { type Flag, type FlagName, flags, globalFlags } from './flags.ts'
 
-/** An entry of the table, or one of its subcommands. */
+/** A CLI command or subcommand, with its full name. */
 export interface Command {
-  /** The words that select it, such as 'backup list'. */
+  /** The command's full name as the user types it, such as 'backup list'. */
   readonly name: string
   readonly entry: CommandEntry
 }
 
-/** Lists a command's subcommands, or without one the top commands. */
+/** Lists the subcommands of `parent`. If `parent` is omitted, lists the top-level commands. */
 export function listCommandsBelow(parent?: Command): readonly Command[] {
   const entries = parent === undefined ? commandTable : (parent.entry.subcommands ?? [])
   const prefix = parent === undefined ? '' : `${parent.name} `
@@ -31,14 +31,17 @@ export function findCommand([word, ...rest]: readonly string[], parent?: Command
 
 export type Flags = { readonly [name: string]: Flag }
 
-/** Returns a command's own flags, with its own descriptions. */
+/** Returns the definitions of the flags that a command declares, with the command's `flagOverrides` applied. */
 export function getOwnFlags(entry: CommandEntry): Flags {
   return Object.fromEntries(
     entry.flags.map(name => [name, { ...flags[name], ...entry.flagOverrides?.[name] }]),
   )
 }
 
-/** Returns a command's own flags, `-f`, and both ways to ask for JSON. */
+/**
+ * Returns the flags that a command declares, plus the implied flags: `-f` if the command takes a file, and both `--json` and
+ * `--format` if it can print JSON.
+ */
 export function getAcceptedFlags(entry: CommandEntry): Flags {
   const own = getOwnFlags(entry)
   const format = { describe: 'The output format', choices: ['text', 'json'] }
@@ -49,7 +52,10 @@ export function getAcceptedFlags(entry: CommandEntry): Flags {
   }
 }
 
-/** Returns the flag that tells a command's handler to print JSON, if it can. */
+/**
+ * Returns the flag by which a command selects JSON output (`json`, `format` or `output`), or undefined if the command cannot
+ * print JSON.
+ */
 export function findJsonFlag(entry: CommandEntry): FlagName | undefined {
   if (entry.flags.includes('json')) return 'json'
   const own = getOwnFlags(entry)
@@ -69,7 +75,10 @@ export const listOperands = ({ usage }: CommandEntry): readonly string[] => usag
 export const countRequiredOperands = (entry: CommandEntry): number =>
   listOperands(entry).filter(operand => operand.startsWith('<')).length
 
-/** True if the command's file may also be given as `-f FILE`. The others have a flag `-f` of their own, or no file. */
+/**
+ * True if the command's positional `file` argument can also be passed as `-f FILE`. This excludes commands with a `--playbook`
+ * flag, because there `-f` is short for `--playbook`.
+ */
 export function takesFileFlag({ positionals, flags: names }: CommandEntry): boolean {
   return positionals?.['file'] !== undefined && !names.includes('playbook')
 }
@@ -98,16 +107,19 @@ export const SWITCHES = Object.entries<Flag>({ ...flags, ...globalFlags })
   .filter(([, { type }]) => type === 'boolean')
   .flatMap(([name, flag]) => listNames(name, flag))
 
-/** A command line that is split, but not judged. */
+/** A command line that has been split into command, positional arguments and flags, but not validated yet. */
 export interface TypedLine {
   readonly command: Command | undefined
-  /** The words that are neither flags nor their values, without those that select the command. */
+  /** The positional arguments that follow the command's name. */
   readonly operands: readonly string[]
-  /** The flags by the names that were typed. */
+  /** The values of the flags, keyed by the spelling that the user typed, such as `f` or `file`. */
   readonly given: { readonly [name: string]: unknown }
 }
 
-/** Finds the command of a line, so that only its flags need to be registered. After `help`, that is the topic. */
+/**
+ * Splits a command line just enough to identify the command, so that we need to register only that command's flags with yargs.
+ * `runbook help plan` is treated like `runbook plan --help`.
+ */
 export function splitCommandLine(argv: readonly string[]): TypedLine {
   const options = { boolean: SWITCHES, configuration: PARSER_CONFIGURATION }
   const { _: typed, ...given } = Parser([...listArgsBeforeSeparator(argv)], options)

@@ -38,7 +38,8 @@ const BUILT_IN_COMMANDS = [
 const NO_COMPLETION: Completion = { words: [] }
 
 export function completeCommandLine(line: string, listIdsIn: ListIds): Completion {
-  // The added letter keeps the last word, even if nothing of it has been typed.
+  // Append a letter before splitting, and remove it afterwards. If the line ends with a space, this gives us an empty last word
+  // to complete, which splitting would otherwise drop.
   const [, ...typed] = splitShellWords(`${line}x`)
   const current = typed.pop()?.slice(0, -1) ?? ''
   if (typed.includes('--')) return NO_COMPLETION

@@ -8,7 +8,10 @@ export interface Flag {
   readonly default?: string | boolean | number
   /** Other names, such as the letter of the short form. */
   readonly alias?: string | readonly string[]
-  /** What a second use does, for a flag that takes a list. Of other flags the last value counts, with a warning. */
+  /**
+   * How to treat a flag that is given more than once: join the values with commas, collect them in an array, or throw. By default
+   * the last value wins, and we print a warning.
+   */
   readonly repeats?: 'join' | 'list' | 'refuse'
 }
 
@@ -23,7 +26,7 @@ export const globalFlags = {
 
 const stringFlag = (describe: string) => ({ describe, type: 'string', requiresArg: true }) as const
 const listFlag = (describe: string) => ({ ...stringFlag(describe), repeats: 'refuse' }) as const
-/** A list that may be given in several flags, as with Ansible and Docker. */
+/** Defines a list flag that may be repeated, as in Ansible and Docker. `--tags a --tags b` means the same as `--tags a,b`. */
 const repeatableFlag = (describe: string) => ({ ...stringFlag(describe), repeats: 'join' }) as const
 const numberFlag = (describe: string) => ({ describe, type: 'number', requiresArg: true }) as const
 const booleanFlag = (describe: string) => ({ describe, type: 'boolean', default: false }) as const

@@ -34,10 +34,13 @@ More help:
   runbook help all       describe every command and the global flags
   runbook explain TOPIC  explain an error code, an exit code or a playbook key`
 
-/** Returns the help that a line asks for, or undefined if it asks for none. @throws CommandError */
+/**
+ * Returns the help text if the command line asks for help, and undefined otherwise.
+ * @throws CommandError if help is requested for an unknown command
+ */
 export async function answerHelpRequest(line: TypedLine, columns: number): Promise<string | undefined> {
   const { command, operands, given } = line
-  // In `exec help -- uptime`, `help` names a host.
+  // A trailing `help` normally works like `--help`. But in `runbook exec help -- uptime`, `help` is the name of a host.
   const endsWithHelp = operands.at(-1) === 'help' && command !== undefined && command.name !== 'exec'
   if (given['help'] !== true && given['h'] !== true && !endsWithHelp) return undefined
   const [topic = 'help'] = operands
@@ -116,7 +119,7 @@ export function describeFlag({ describe, choices, default: fallback }: Flag): st
   return more.length === 0 ? describe : `${describe} (${more.join('; ')})`
 }
 
-/** Returns sentences about the other ways to type this command or its flag for JSON. */
+/** Returns the lines of a command's help that mention its alias and how to get JSON output. */
 export function listOtherSpellings({ entry }: Command): readonly string[] {
   return [
     ...(entry.alias === undefined ? [] : [`Alias: \`runbook ${entry.alias}\``]),

@@ -6,8 +6,8 @@ import { cleanUpAtExit } from '../hosts/signals.ts'
 import { quote } from '../plan/quote.ts'
 
 /**
- * Runs a command that can change hosts. Whenever a signal or a cancelled prompt ends it, it prints what it has changed and
- * what to do next. While a run or a drill handles the signals itself, its summary does that.
+ * Runs a command that can change hosts. If a signal or a cancelled prompt interrupts the command, prints what has been changed so
+ * far and what to do next. While a plan or drill is executing, it handles signals itself and prints its own summary instead.
  */
 export async function reportingInterruption(
   argv: readonly string[],
@@ -22,7 +22,8 @@ export async function reportingInterruption(
       printInterruption(error.message)
       return exits[error.exit]
     }
-    // Ctrl-C also kills a child process, such as git. The signal is the real cause, and Node delivers it within two turns.
+    // Ctrl-C also kills child processes such as git, so this error may just be a side effect of SIGINT. Wait two turns of the
+    // event loop, within which Node delivers the signal, so that we report the interruption instead of the error.
     await nextTurn()
     await nextTurn()
     throw error

@@ -1,4 +1,4 @@
-// Collects how a command has ended, and announces that to the targets of its playbook's `notify`.
+// When a command ends, sends a notification about its outcome to the recipients in the playbook's `notify` section.
 import { CommandError, exits } from '../adapters/terminal/exit.ts'
 import type { Io, NoticeDraft } from '../adapters/terminal/io.ts'
 import { getSandbox } from '../adapters/terminal/sandbox.ts'
@@ -10,7 +10,7 @@ const ANNOUNCED_COMMANDS = [
   ...['migrate', 'backup create', 'backup trial', 'drill run', 'drill resume'],
 ]
 
-/** Runs a command, and then sends its notice. The command's exit code or error stays as it is. */
+/** Runs a command, and then sends a notification about its outcome. This never changes the command's exit code or error. */
 export async function announcingEnd(
   { name, args }: { readonly name: string; readonly args: { readonly [name: string]: unknown } },
   io: Io,
@@ -19,7 +19,8 @@ export async function announcingEnd(
   const isAnnounced = ANNOUNCED_COMMANDS.some(command => `${name} `.startsWith(`${command} `))
   if (!isAnnounced || args['dryRun'] === true || getSandbox() !== undefined) return run(io)
   let playbook: CommandEnding['playbook']
-  // Only a drill's file tells whether it is a rehearsal.
+  // We send no notification about drills on simulated hosts. We cannot tell yet which hosts a drill will use, so the drill calls
+  // `noteDrill` later, when it is about to contact real hosts.
   let isReal = !name.startsWith('drill ')
   let nextCommands: string[] = []
   let conclusion = ''
@@ -33,7 +34,8 @@ export async function announcingEnd(
       nextCommands = []
     },
   }
-  // Many places decide on the next command, so the notice repeats what the operator was told after the last run.
+  // The notification should suggest what to do next. Many different places print such suggestions, so we capture the `next: …`
+  // lines from the output, keeping those printed after the last run.
   const notingAdvice = (print: Io['out']) => (text: string) => {
     if (text.includes('next: ')) nextCommands.push(...(text.match(/^next: .+/gm) ?? []))
     print(text)

@@ -56,7 +56,7 @@ export function parseCommandLine(argv: readonly string[]): Invocation {
     ...globalFlags,
   }
   rejectMisreadFlags(argv)
-  // Only the flags that were typed are registered, since each costs time.
+  // Registering a flag with yargs takes time, so register only the flags that appear on the command line.
   const typed = Object.entries(accepted).filter(named => listNames(...named).some(name => name in line.given))
   const parsed = yargs([...argv])
     .parserConfiguration(PARSER_CONFIGURATION)
@@ -92,13 +92,13 @@ export function parseCommandLine(argv: readonly string[]): Invocation {
 
 export async function runInvocation({ load, args, set, warnings }: Invocation, io: Io): Promise<number> {
   for (const warning of warnings) io.err(`warning: ${warning}\n`)
-  // Advice has the values even before the playbook is loaded.
+  // Remember the `--set` values now, so that suggested commands include them even if we fail before the playbook is loaded.
   if (typeof args['file'] === 'string' && set.length > 0)
     rememberSetValues(resolve(args['file']), args['file'], set)
   return (await load())(args as never, { ...io, set })
 }
 
-/** `apply --dry-run` is `plan` if it has a flag that only `plan` takes. */
+/** True for `runbook apply --dry-run` with a flag that only `runbook plan` supports. We run such a command as `runbook plan`. */
 function isDryRunWithFlagOfPlan({ command, given }: TypedLine): boolean {
   const plan = command?.name === 'apply' && given['dry-run'] === true ? findCommand(['plan']) : undefined
   if (command === undefined || plan === undefined) return false
@@ -120,7 +120,10 @@ function requireAssignment(value: string, entry: CommandEntry): string {
   throw new CommandError('usage', `--set cannot be '${value}'`, help)
 }
 
-/** Returns one value for each flag, under the name that the handler knows. yargs has a list for a repeated flag. */
+/**
+ * Converts yargs' result into the handler's arguments, with camelCase names. yargs returns an array for a repeated flag, which we
+ * resolve according to the flag's `repeats` setting.
+ */
 function collectFlagValues(parsed: Args, accepted: Flags, entry: CommandEntry): Args {
   const args: Args = '--' in parsed ? { '--': parsed['--'] } : {}
   for (const [name, { repeats, default: fallback }] of Object.entries(accepted)) {
@@ -140,7 +143,10 @@ function collectFlagValues(parsed: Args, accepted: Flags, entry: CommandEntry): 
   return jsonFlag === undefined ? args : { ...args, [jsonFlag]: jsonFlag === 'json' || 'json' }
 }
 
-/** Names each flag of which only the last value counts. Values may be secret, and are not shown. */
+/**
+ * Returns a warning for each flag that was repeated although only its last value is used. The warnings omit the values, because
+ * they may be secret.
+ */
 function warnOfLostValues(parsed: Args, accepted: Flags, set: readonly string[]): readonly string[] {
   const repeatedFlags = Object.keys(accepted).filter(
     name => accepted[name]?.repeats === undefined && new Set([parsed[name]].flat()).size > 1,
@@ -153,8 +159,8 @@ function warnOfLostValues(parsed: Args, accepted: Flags, set: readonly string[])
 }
 
 /**
- * Gives each positional argument its name. yargs' own positionals do not fit, since a required file may also come from
- * `-f FILE`, or be the default one.
+ * Assigns the positional arguments to their names in the usage string. We cannot let yargs do this, because a required file
+ * argument may also come from `-f FILE`, or be omitted in favour of the default playbook.
  */
 function bindOperands(command: Command, line: TypedLine, flaggedFiles: readonly string[]): Args {
   const { entry } = command
@@ -171,7 +177,8 @@ function bindOperands(command: Command, line: TypedLine, flaggedFiles: readonly 
     if (operand.endsWith('..]')) args[name] = words.splice(0)
     else if (word !== undefined) args[name] = words.shift()
   }
-  // `new drill FILE` and `exec HOST FILE` take the playbook as the other commands do.
+  // Some commands take their playbook as `--playbook`. For consistency with the other commands, also accept the playbook as an
+  // extra positional argument, as in `runbook new drill FILE` and `runbook exec HOST FILE`.
   const lacksPlaybook = entry.flags.includes('playbook') && !('playbook' in line.given || 'f' in line.given)
   if (lacksPlaybook && /\.ya?ml$/.test(words[0] ?? '')) args['playbook'] = words.shift()
   if (words[0] !== undefined) throw createSurplusOperandError(command, words[0], line)

@@ -112,12 +112,16 @@ export function writeAbovePrompt(
 ): void {
   const { rows } = prompt.getCursorPos()
   const erase = `${'\u001B[A'.repeat(rows)}\r\u001B[J`
-  // Readline moves up by the question's rows before it draws the question again, so those rows are left empty.
+  // When readline redraws a multi-line prompt, it first moves the cursor up by `rows` lines. Append that many blank lines, so
+  // that the prompt does not overwrite our output.
   output.write(isDumb ? `\n${lines}` : `${erase}${lines}${'\n'.repeat(rows)}`)
   prompt.prompt(true)
 }
 
-/** In a wider text, the hosts at the right edge would be too far from the title of their step. */
+/**
+ * Maximum output width. Host names are printed at the right edge, so on a wider screen they would be too far from the title of
+ * their step.
+ */
 const MAX_COLUMNS = 160
 
 export function getWrapWidth({ isTTY, columns }: Pick<NodeJS.WriteStream, 'isTTY' | 'columns'>): number {

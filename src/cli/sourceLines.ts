@@ -21,7 +21,7 @@ function readSourceMap(chunk: string): SourceMap | undefined {
   try {
     return new SourceMap(JSON.parse(readShippedFile(`${chunk}.map`).toString()) as SourceMapPayload)
   } catch {
-    // Without its map, a place stays as it is.
+    // The source map is unavailable, so the stack trace keeps its locations in the bundled file.
     return undefined
   }
 }

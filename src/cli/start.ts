@@ -46,7 +46,7 @@ async function runCommandLine(argv: readonly string[]): Promise<number> {
   )
 }
 
-/** The commands that can change hosts. A name includes its subcommands. */
+/** The commands that can change hosts. Listing a command, such as 'lock', also covers all of its subcommands. */
 const CHANGING_COMMANDS = [
   ...['apply', 'resume', 'rollback', 'abort', 'abandon', 'repair', 'recover', 'restore', 'reset'],
   ...['collect', 'prune-images', 'exec', 'migrate', 'ci apply'],

@@ -1,12 +1,14 @@
-/** The help for a command line that names no playbook, in a folder that has playbooks but not the default one. */
+/**
+ * Builds the hint for a user who named no playbook, when the default playbook does not exist but the folder has other playbooks.
+ */
 import type { DefaultFileMissing } from '../adapters/terminal/exit.ts'
 import { quote } from '../plan/quote.ts'
 import { listFilesLike } from '../workflow/observe/environments.ts'
 import { listArgsBeforeSeparator, listOperands, splitCommandLine } from './commandTree.ts'
 
 /**
- * Names the playbooks or drills that could be meant. If there is only one, gives the typed command with that file.
- * The file is never used unasked, since the command may change hosts.
+ * Suggests the playbooks or drills in the current folder that the user may have meant. If there is just one, the hint shows the
+ * user's command with that file filled in. We never pick the file automatically, because the command may change hosts.
  */
 export function adviseToNameFile(
   { file: defaultFile, help }: DefaultFileMissing,

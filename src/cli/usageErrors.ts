@@ -20,7 +20,7 @@ import { type Flag, flags, globalFlags } from './flags.ts'
 const formatHelpCommand = (command?: Command): string =>
   command === undefined ? 'runbook --help' : `runbook ${command.name} --help`
 
-/** Turns a message of yargs into one that says what to type instead. */
+/** Converts a yargs parse error into an error that tells the user what to type instead. */
 export function toUsageError(
   message: string,
   argv: readonly string[],
@@ -34,7 +34,7 @@ export function toUsageError(
   return new CommandError('usage', message.replaceAll(/\s*\n\s*/g, ' '), formatHelpCommand(command))
 }
 
-/** For a line that names no command, or only a group of subcommands. */
+/** Creates the error for a command line that lacks a runnable command, such as `runbook` or `runbook backup` by itself. */
 export function createNoCommandError(line: TypedLine, argv: readonly string[]): CommandError {
   const { command } = line
   const [word] = line.operands

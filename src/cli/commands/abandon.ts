@@ -21,7 +21,7 @@ import { requireConfirmation } from './confirm.ts'
 
 interface AbandonArgs extends Pick<DisplayFlags, 'nesting'> {
   readonly run?: string
-  /** Host to fetch the run from. `run` is a playbook then. */
+  /** The host from which to download the run's data. If this is set, `run` is the path of a playbook instead of a run id. */
   readonly fromHost?: string
   readonly runsDir: string
   readonly yes: boolean
@@ -31,10 +31,16 @@ interface AbandonArgs extends Pick<DisplayFlags, 'nesting'> {
 export const abandon = (args: AbandonArgs, io: Io): Promise<number> =>
   giveUpRun(args.fromHost === undefined ? withRunOfInventory(args, io.cwd) : args, 'user', io)
 
-/** The same for a repair. Nobody has decided then that the run's finished steps may be repeated, so RB0969 still refuses that. */
+/**
+ * Abandons a stopped run on behalf of `runbook repair`. Unlike with `runbook abandon`, the user has not decided to start over. So
+ * a later `runbook apply` still refuses to repeat the steps that the run has finished (error RB0969).
+ */
 export const closeRun = (args: AbandonArgs, io: Io): Promise<number> => giveUpRun(args, 'repair', io)
 
-/** Tells other machines that an `apply` may begin again. */
+/**
+ * Records on the hosts that the user has abandoned the run. Otherwise `runbook apply` on another computer could refuse to repeat
+ * the steps that the run has finished.
+ */
 async function allowNewApply(run: StoredRun, unreachable: readonly Unreachable[], io: Io): Promise<void> {
   const { origin, plan, past } = run
   if (origin.by !== undefined || past.events.length === 0 || !plan.steps.some(isPlaybookAction)) return
@@ -64,7 +70,8 @@ async function giveUpRun(args: AbandonArgs, by: 'user' | 'repair', io: Io): Prom
     io.err(
       `could not reach ${failure.host} to release its lock; if that host comes back, abandon the run again\n`,
     )
-  // Only `plan` can look at the part of the cluster that an `apply` had chosen.
+  // If the abandoned run was a `runbook apply --only …`, suggest `runbook plan` with the same selection, because `runbook status`
+  // cannot be limited to a part of the cluster.
   const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined
   const { file } = getRunAddress(storedRun, io.cwd)
   if (!args.nesting?.isStage)

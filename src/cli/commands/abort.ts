@@ -65,7 +65,11 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   return code
 }
 
-/** The journal learns late, or after a kill never, which command of a sequence has begun. Then each one that was sent counts. */
+/**
+ * Lists the commands to kill. A host can be sent several commands at once, and the run's log learns only later which of them has
+ * started (or never, if runbook was killed). So if the log shows no running command on a host, we list every unfinished command
+ * that was sent to that host.
+ */
 function listCommandsToAbort(run: StoredRun, stepId: string | undefined): readonly OpenCommand[] {
   const possible = listPossiblyStartedCommands(run)
   if (stepId !== undefined) return possible.filter(({ step }) => step.id === stepId)

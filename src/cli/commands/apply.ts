@@ -29,13 +29,19 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly replan?: boolean
   /** Prints only the plan's summary instead of every step. */
   readonly brief?: boolean
-  /** The file in which to save the plan of `resume --edited` or `resume --replan`. */
+  /** The file in which to save the new plan when `runbook resume --edited` or `runbook resume --replan` calls this command. */
   readonly savesAs?: string | undefined
-  /** True if the plan takes a release back, or only finishes a run. */
+  /**
+   * If true, playbook errors that merely point out a risk become warnings. Set when rolling back a stack to an earlier release,
+   * and when finishing an interrupted run with an unchanged playbook.
+   */
   readonly toleratesRisks?: boolean
 }
 
-/** A command that tolerates risks reports them itself. */
+/**
+ * Plans and applies a playbook, then prints the risks that the plan warned about. A caller that sets `toleratesRisks` has to
+ * print those risks itself.
+ */
 export function apply(args: ApplyArgs, io: Io): Promise<number> {
   return args.toleratesRisks ? planAndApply(args, io) : reportingRisks('the apply', args, io, planAndApply)
 }
@@ -69,7 +75,8 @@ async function planAndApply(typed: ApplyArgs, io: Io): Promise<number> {
   const loaded = await load(playbook, io, prune, without, only)
   const resumed = { isResumed: true as const, ...(args.continuation && { continues: args.continuation }) }
   const topology = args.continues ? { ...loaded.topology, ...resumed } : loaded.topology
-  // A saved plan keeps its manager, even if an earlier one in the list is back.
+  // Put the swarm managers that the saved plan excluded last. We then use the same manager as the saved plan did, even if a
+  // manager that comes earlier in the playbook has become available again.
   const rank = (host: string) => Number(saved?.plan.without?.hosts.includes(host) === true)
   const spareManagers = loaded.spareManagers?.toSorted((a, b) => rank(a) - rank(b)) ?? []
   const validPlaybook = applyMayFailFlag(

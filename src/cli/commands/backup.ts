@@ -114,7 +114,8 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       return args.yes ? undefined : confirmPlan(report, io)
     },
   }
-  // Nobody reads the refusal of a backup at night, so `status` has to tell.
+  // Backups often run unattended at night, where nobody would see that runbook refused to start. So record the refusal on the
+  // hosts as a failed backup, which `runbook status` then reports.
   const noteRefusal = async (code: number): Promise<void> => {
     if (args.yes && !args.dryRun && REFUSAL_EXIT_CODES.includes(code))
       await recordFailedBackupOnHosts(playbook, backupName, false, io)
@@ -124,7 +125,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       isNew && findDeadBackupSafeToTakeOver(error, playbook.topology, resolve(io.cwd, args.runsDir))
     if (!dead || !BACKUP_NAME.test(dead.set)) throw error
     io.err(`run ${dead.run} has died, and left nothing stopped; this backup takes its place\n`)
-    // The store may lack the room for both the killed upload and the new one.
+    // Delete the partial uploads of the killed backup first, because the backup store may not have room for both backups.
     if (!args.dryRun)
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
         discardUnfinishedFiles(store, await readBackupSummary(store, dead.set)),
@@ -153,7 +154,10 @@ async function withOpenBackups<Result>(
   return await work(backups)
 }
 
-/** Returns undefined if the store cannot be used here. */
+/**
+ * Runs a non-essential operation on the backup store. Returns undefined instead of throwing if the store cannot be used from this
+ * machine.
+ */
 async function tryOptionalStoreWork<Result>(
   file: string,
   io: Io,
@@ -172,7 +176,10 @@ async function adviseOnLastBackup(backups: OpenBackups): Promise<string> {
   return adviseRestic(backups.spec, await findNamedOrBestBackup(backups, undefined))
 }
 
-/** True unless the open registry's password is missing here. Only the inventory needs it, so the backup goes on without. */
+/**
+ * False if the playbook has an open-source registry whose password cannot be read on this machine. The backup needs the password
+ * only to list the image tags, so we print a warning and continue without that list.
+ */
 async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlaybook, io: Io): Promise<boolean> {
   const references = listSecretReferences(registry && chooseTestAccount(registry))
   try {
@@ -187,7 +194,10 @@ async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlayboo
   }
 }
 
-/** A new plan for an interrupted backup goes on with its backup set. If that set is complete, it is kept and another is made. */
+/**
+ * Chooses the name of the backup to create. When an interrupted backup is planned again, we reuse its name so that it gets
+ * completed. If that backup turns out to be complete already, we keep it and generate a new name.
+ */
 async function chooseBackupName({ set: backupName, file, continues }: BackupArgs, io: Io): Promise<string> {
   if (backupName === undefined || continues === undefined)
     return backupName ?? generateBackupName(io.clock.now())
@@ -375,7 +385,8 @@ async function verifyBackupSet(args: ReadArgs, io: Io): Promise<number> {
       (await readRepositoryHealth(opened.playbook, io)).damageFoundBy !== ''
     const isDamageKnown = explainDamage(backupSet) !== undefined || (await isRepositoryDamaged())
     const percent = args.readData ?? (isDamageKnown ? 100 : DEFAULT_READ_PERCENT)
-    // Only reading all data can clear the known damage of a snapshot.
+    // When reading 100% of the data, ignore the damage that earlier checks recorded for this backup. A partial read could miss
+    // the damaged data, so it must not clear that record.
     const checked = percent === 100 ? { ...backupSet, damage: {} } : backupSet
     const fileProblems = [
       ...(await failOnStoreError(findBackupProblems(opened, checked, log))),

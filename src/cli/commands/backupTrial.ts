@@ -21,7 +21,10 @@ import { parseVolumeFlags } from './restore.ts'
 export interface TrialArgs extends RunArgs {
   readonly file: string
   readonly set?: string
-  /** The volumes and the services to try, separated by commas. Without either: all that the backup set has. */
+  /**
+   * Comma-separated volumes to test-restore. If neither `volume` nor `service` is given, all volumes and services in the backup
+   * are tested.
+   */
   readonly volume?: string
   readonly service?: string
 }
@@ -33,7 +36,10 @@ interface DataToRestore {
 
 const isEmpty = ({ volumes, services }: DataToRestore): boolean => volumes.length + services.length === 0
 
-/** Restores the volumes and services of a backup set beside the live ones, checks them, and removes them again. */
+/**
+ * Tests a backup: restores its volumes and services as temporary copies next to the live data, checks the copies, and deletes
+ * them.
+ */
 export async function trialRestoreBackupSet(args: TrialArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const { playbook, source } = await loadCompleteBackupSet(args, io)
@@ -92,7 +98,10 @@ function parseVolumeAndServiceFlags({ volume, service }: TrialArgs, playbook: Va
   }
 }
 
-/** The archives are not read here, since each is verified when it is fetched. */
+/**
+ * Loads a backup's metadata, and throws if the backup is incomplete. The archives' content is not checked here, because each
+ * archive is verified later, when the restore downloads it.
+ */
 async function loadCompleteBackupSet({ file, set: name }: TrialArgs, io: Io) {
   await using backups = await openBackups(file, io)
   const log = (text: string): void => io.err(`${text}\n`)

@@ -105,7 +105,8 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   const marker = formatHiddenCommentMarker(forge, saved)
   const existingComment = await forge.find(marker)
   const { run, depend } = countStepsByForecast(getPlanReport(saved).forecasts)
-  // Only a comparison with the base tells which findings the edit has caused.
+  // We want to comment on warnings that the pull request has introduced. We can identify those warnings only if the plan was
+  // compared with the base branch.
   const isCompared = saved.edit !== undefined || args.base !== undefined
   const causesWarning =
     isCompared && saved.findings.some(({ finding, inherited }) => finding.severity !== 'note' && !inherited)
@@ -147,7 +148,8 @@ function renderComment(
     return isCommentOfPlan(forge, currentText, savedPlan, commit)
       ? currentText
       : renderApprovableComment(forge, savedPlan, commit)
-  // An offline plan leaves an approvable one alone, unless that is of an earlier commit.
+  // Do not let a plan that was made offline overwrite a comment whose plan reviewers can approve, unless that comment belongs to
+  // an earlier commit.
   const approvable = readApprovalLine(currentText)
   const isCurrent =
     approvable && (approvable.commit === undefined || isSameCommit(approvable.commit, commit ?? ''))
@@ -155,7 +157,10 @@ function renderComment(
   return renderPlainComment(forge, savedPlan, buildMarkdownOptions(args, savedPlan, io))
 }
 
-/** Used only to choose the format of the pull request comment. */
+/**
+ * True if reviewers could approve this plan by approving the pull request. This only selects the format of the pull request
+ * comment, and does not authorize anything.
+ */
 function canApprovePlanByPullRequestReview(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
   const path = resolve(io.cwd, file)

@@ -42,7 +42,10 @@ const BEING_APPLIED = {
   ],
 }
 
-/** Applies the merged commit if its plan is the approved one, or continues its run. Tells the pull request how that has ended. */
+/**
+ * Runs in CI after a pull request is merged. Applies the merged commit if its plan matches the approved plan, or resumes an
+ * unfinished run of that commit. Then posts the result to the pull request.
+ */
 export async function ciApply(typed: CiApplyArgs, jobIo: Io): Promise<number> {
   const args: CiApplyArgs = { ...typed, nesting: { isPipeline: true } }
   requireRunnable({ ...args, dryRun: false }, jobIo)
@@ -130,7 +133,10 @@ async function applyNewPlan(
   return apply({ ...flags, file: args.out, yes: true, dryRun: false, mergedCommit: commit }, io)
 }
 
-/** Stores the run for `resume`, if the merged commit gives its plan, and that plan is still approved. */
+/**
+ * Saves an earlier CI job's unfinished run locally, so that it can be resumed. Throws if the merged commit does not reproduce the
+ * run's plan, or if that plan is no longer approved.
+ */
 async function prepareToContinue(
   args: CiApplyArgs,
   playbook: ValidPlaybook,

@@ -16,7 +16,10 @@ import { escapeMarkdown } from '../../views/markdownText.ts'
 const REFUSED_IN_QUEUE =
   'This is the verdict of the merge queue, whose plan includes the pull requests ahead of this one. When those are applied, update this branch and add it to the queue again.'
 
-/** Plans a pull request's merge against the real hosts. Posts the plan, and a check that says whether it will be applied. */
+/**
+ * Plans, against the real hosts, what merging a pull request would change. Posts the plan to the pull request, along with a
+ * status check that says whether the plan will be applied after the merge.
+ */
 export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Promise<number> {
   if (args.forge !== undefined && args.pr === undefined)
     throw new CommandError(
@@ -29,7 +32,8 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
   const target = fetchTargetBranch(io.cwd, args.approvalsFrom)
   const head = getPushedCommit(io.env) ?? resolveCommit(io.cwd, 'HEAD') ?? ''
   const pull = await forge.findPullRequest(head, target.name)
-  // The job of an earlier push must not overwrite what the job of a later one has posted.
+  // Stop if this commit is no longer the head of an open pull request. Otherwise a slow CI job for an older push could overwrite
+  // the results that the job for a newer push has posted.
   if (pull === undefined || pull.isMerged) {
     io.err(
       `nothing to review: commit ${head.slice(0, 12)} is not the last push of an open pull request into ${target.name}\n`,
@@ -66,7 +70,8 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
   )
   io.err(`${environment}: ${headline}\n`)
   if (error) throw error
-  // A review may start another job, and this one would stay red beside it.
+  // If the plan is merely waiting, for example for approvals, let the CI job succeed: the status check that we posted shows the
+  // wait. A later approval may start a new job, and a failure of this job would then stay visible on the pull request.
   const isLeftToCheck = isPosted && (refusal === 'unanswered' || refusal === 'locked')
   return refusal === undefined || isLeftToCheck ? exits.ok : exits[refusal]
 }

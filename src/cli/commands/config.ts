@@ -27,7 +27,10 @@ export async function config(
   return exits.ok
 }
 
-/** The given file comes first and keeps its spelling, by which a pull request's comment is found again. */
+/**
+ * Lists the playbooks that extend the same base playbook as `file`. `file` itself comes first, with its path exactly as given,
+ * because that path is used to find the playbook's existing pull request comment.
+ */
 function listPlaybooksExtendingSameBase(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const outermostBase = listBasesOfPlaybook(path).at(-1) ?? path

@@ -116,7 +116,7 @@ function shorten(text: string): string {
   return `${lines.slice(0, SCREEN_LINES).join('\n')}\n  … and ${lines.length - SCREEN_LINES} more lines\n`
 }
 
-/** Keeps a scene on a terminal's screen until Enter is pressed, or for the time that it takes to read it. */
+/** Pauses the demo so that the viewer can read the screen. Continues when Enter is pressed, or after `READING_SECONDS`. */
 async function waitForReader(io: Io): Promise<void> {
   if (!io.interactive) return
   const timeout = AbortSignal.timeout(READING_SECONDS * 1000)

@@ -185,7 +185,10 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   }
 }
 
-/** Unlocks the hosts that were unreachable when a drill ended, and returns their number. */
+/**
+ * Releases the host locks that a drill left behind because those hosts were unreachable when it ended. Returns the number of
+ * hosts that were unlocked.
+ */
 async function releaseLocksOfDrill({ at, record }: SavedDrill, io: Io): Promise<number> {
   if (['rehearse', 'tabletop'].includes(record.drill.mode) || !existsSync(record.playbook)) return 0
   rememberFlagsOfDrill(record)
@@ -407,7 +410,10 @@ async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
   return requireTypedName(playbook.topology.name, warning, io)
 }
 
-/** Returns '' if the store cannot be read. The drill's first phase then says why. */
+/**
+ * Describes the backup that the drill would restore, as ' (NAME, AGE)'. Returns '' if the backup store cannot be read, because
+ * the drill itself reports that error when it starts.
+ */
 async function describeNewestBackup({ path }: ValidDrill['playbook'], io: Io): Promise<string> {
   try {
     const { name, keptAt } = await readBackupsQuietly(path, io, backups =>

@@ -119,7 +119,10 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   }
 }
 
-/** Never advises to repeat the command, which may not be idempotent. */
+/**
+ * Sets the advice to print if `runbook exec` is interrupted. We never suggest running the user's command again, because that
+ * command may not be idempotent.
+ */
 function adviseOnInterruptedCommand({ playbook: file }: ExecArgs): void {
   adviseIfInterrupted({
     next: [formatCommand({ verb: 'status', file })],
@@ -127,7 +130,7 @@ function adviseOnInterruptedCommand({ playbook: file }: ExecArgs): void {
   })
 }
 
-/** The exit codes of a program that cannot be run, and of one that does not exist. */
+/** Shell exit codes: 126 means "not executable", and 127 means "command not found". */
 const NOT_RUNNABLE_CODES = [126, 127]
 
 function wasMeantForShell([program = '', ...args]: readonly string[], results: Results): boolean {
@@ -135,7 +138,10 @@ function wasMeantForShell([program = '', ...args]: readonly string[], results: R
   return isCommandLine && NOT_RUNNABLE_CODES.includes(getWorstExitCode(results))
 }
 
-/** Lists the services of the stacks. A host or role of the same name comes first. */
+/**
+ * Lists the swarm services that can be named on the command line. A service is omitted if a host or role has the same name,
+ * because the name then refers to that host or role.
+ */
 function listServicesNotShadowedByHosts(topology: Topology): readonly string[] {
   const isTaken = (name: string) => Object.hasOwn(topology.hosts, name) || Object.hasOwn(topology.roles, name)
   return [...mapStackAndServiceNamesToSelections(topology)]
@@ -161,7 +167,10 @@ function requireUsableForService({ where, json, timeout }: ExecArgs, io: Io): vo
 /** The input travels in one message, which the host's shell holds in memory. */
 const MAX_INPUT_MIB = 4
 
-/** Reads all of standard input. Only `--stdin` does so: the input may belong to a `while read` loop, or never end. */
+/**
+ * Reads all of standard input. We do this only if the user passes `--stdin`, because the input might never end, or might be meant
+ * for a shell's `while read` loop that calls runbook.
+ */
 async function readPipedText({ readInput }: Io): Promise<string> {
   const help = 'copy the file to the host, and let the command read it there'
   const chunks: Uint8Array[] = []

@@ -18,7 +18,10 @@ export interface RunningTask {
 
 const TIMEOUT_MS = 15_000
 
-/** Asks the nodes themselves, so it needs no quorum. The first healthy task wins, so the command waits for no dead node. */
+/**
+ * Finds a running task of a swarm service. We query each node directly instead of a manager, so this works without a quorum. We
+ * return as soon as any node reports a healthy task, so that a dead node causes no delay.
+ */
 export async function findRunningTask(
   service: string,
   hosts: readonly HostName[],
@@ -67,7 +70,10 @@ async function listTasksOnHost(service: string, host: HostName, sessions: Sessio
   )
 }
 
-/** Gives the command a terminal if runbook has one. The result has no output, and after a lost connection no code. */
+/**
+ * Runs a command in a task's container, with a TTY if runbook itself runs in a terminal. Output is streamed to the user, so the
+ * result's `stdout` and `stderr` are empty. The exit code is undefined if the connection was lost.
+ */
 export async function runInTask(
   session: Session,
   { container }: RunningTask,
@@ -87,9 +93,15 @@ export async function runInTask(
   }
 }
 
-/** Keys that nobody types. Docker's own, Ctrl-P Ctrl-Q, would hold back each Ctrl-P. */
+/**
+ * A detach key sequence that nobody would type. With Docker's default (Ctrl-P Ctrl-Q), every Ctrl-P would be delayed until the
+ * next key press.
+ */
 const DETACH_KEYS = 'ctrl-^,ctrl-^,ctrl-^'
-/** The headers and the body of the request that turns a connection to the engine into a terminal's input and output. */
+/**
+ * Headers and body of the Docker API request that starts an exec instance. After this request, the HTTP connection is upgraded to
+ * a raw stream that carries the terminal's input and output.
+ */
 const START_REQUEST = [
   'Host: docker',
   'Connection: Upgrade',
@@ -101,13 +113,16 @@ const START_REQUEST = [
 ]
 const END_OF_HEADER = '\r\n\r\n'
 
-/** Lets the engine make the terminal. One from SSH would echo sudo's password, and Docker's client needs one to start with. */
+/**
+ * Runs an interactive command, and asks the Docker API directly to allocate its TTY. We cannot use `docker exec -t`, because it
+ * needs a TTY on the SSH session, and such a TTY would echo the sudo password.
+ */
 async function runWithTerminal(session: Session, container: string, command: readonly string[]) {
   const { stdin, stdout, stderr } = process
   const id = await createTerminal(session, container, command)
   const sendSize = () => callEngine(session, `exec/${id}/resize?h=${stdout.rows}&w=${stdout.columns}`, {})
   let lastResize: Promise<unknown> = Promise.resolve()
-  // The requests take turns, so that an earlier size cannot arrive last.
+  // Send resize requests one at a time, so that an outdated terminal size cannot arrive after the current size.
   const resize = (): void => {
     lastResize = lastResize.then(sendSize).catch(() => undefined)
   }

@@ -7,19 +7,20 @@ import { wrapText } from '../../views/layout.ts'
 
 const SCHEMAS = { playbook: playbookSchema, drill: drillSchema as unknown as Schema }
 
-/** A key of a playbook or drill. */
+/** A YAML key that is allowed in a playbook or drill file, as described by the JSON schema. */
 interface Key {
   readonly name: string
   readonly node: SchemaNode
   readonly isRequired: boolean
-  /** The value of `kind` with which the key is allowed, such as 'nfs' for the key `url` of `storage`. */
+  /** Set if this key is valid only next to a certain `kind:`. For example, `storage.url` requires `kind: nfs`. */
   readonly kind?: string
 }
 
 /** Renders the docs of a key such as 'ucp.managers', 'hosts.m1.site', 'file' (of a step) or 'drill.phases[0].fault'. */
 export function renderKeyDocs(topic: string, width: number): readonly string[] {
   const words = topic.replaceAll(/\[\d*\]/g, '').split('.')
-  // A topic that is no key at the top of a playbook may be one of a step, or of a drill.
+  // The user may omit the start of the key's path. So try the path as typed, then as a top-level playbook key, then as a key of a
+  // step, and finally as a key of a drill file.
   for (const [file = '', ...path] of [
     words,
     ['playbook', ...words],
@@ -52,12 +53,16 @@ export function listKeyPaths(): readonly string[] {
 function findKeysBelow({ node }: Key, word: string, schema: Schema): readonly Key[] {
   const keys = listKeys(node, schema).filter(({ name }) => name === word)
   const { additionalProperties: entry } = node
-  // In a map whose keys are names, such as `hosts`, any other word is one of those names.
+  // Some maps have user-chosen keys, such as the host names under `hosts`. In such a map, any word that the schema does not know
+  // is taken to be a user-chosen key.
   if (keys.length > 0 || typeof entry !== 'object') return keys
   return [{ name: word, node: resolveNode(entry, schema), isRequired: false }]
 }
 
-/** Lists the keys of a map, of each of its variants, or of the entries of a list or of a map of names. */
+/**
+ * Lists the keys that a schema node allows, including the keys of all its `oneOf` variants. For a list, or a map with user-chosen
+ * keys, lists the keys of its entries instead.
+ */
 function listKeys(node: SchemaNode, schema: Schema): readonly Key[] {
   const entry = node.items ?? node.additionalProperties
   if (node.properties === undefined && typeof entry === 'object')

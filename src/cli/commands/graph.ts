@@ -9,7 +9,10 @@ import { escapeStringsDeep } from '../../plan/visible.ts'
 import { getPlanReport, loadSavedPlan, readFileTextIfSavedPlan } from '../../workflow/plans/planFile.ts'
 import { loadPlaybookToApply } from '../../workflow/observe/load.ts'
 
-/** Prints the picture of a playbook's cluster, or of a saved plan with its changes. Contacts no host. */
+/**
+ * Prints a diagram of the cluster that a playbook describes. Given a saved plan instead, the diagram also shows the planned
+ * changes. Contacts no host.
+ */
 export async function graph(
   { file, format }: { readonly file: string; readonly format: 'mermaid' | 'svg' },
   io: Io,

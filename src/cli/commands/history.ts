@@ -24,7 +24,10 @@ interface HistoryArgs {
   readonly json: boolean
 }
 
-/** Lists past runs from the local journals or, if a playbook is given, from the audit logs on its hosts, and its stacks' releases. */
+/**
+ * Lists past runs. Without a playbook, reads the run logs on this machine. With a playbook, reads the audit logs on its hosts,
+ * and also lists the past releases of its swarm stacks.
+ */
 export async function history(args: HistoryArgs, io: Io): Promise<number> {
   const { file, stack, json } = args
   if (file === undefined && stack === undefined)
@@ -33,7 +36,7 @@ export async function history(args: HistoryArgs, io: Io): Promise<number> {
   await using connection = await openHostSessions(topology, folder, io)
   if (stack !== undefined) return await printReleases(topology, stack, json, connection, io)
   const code = await printAuditHistory(topology, json, connection.sessions, io)
-  // Programs that read the lines of JSON expect only entries of the audit logs.
+  // Omit the stacks' releases from JSON output, because programs that parse it expect every line to be an audit log entry.
   for (const { name } of json ? [] : (topology.stacks ?? []))
     await printReleases(topology, name, json, connection, io)
   return code

@@ -9,7 +9,7 @@ import { type Release, releasesQuery } from '../../products/stacks/releases.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Connection } from '../../workflow/observe/hostSessions.ts'
 
-/** Prints the releases that the swarm keeps of a stack, the oldest first. */
+/** Prints a stack's past deployments (releases), oldest first. They are stored in the swarm, so we read them from a manager. */
 export async function printReleases(
   topology: Topology,
   stack: string,

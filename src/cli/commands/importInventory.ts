@@ -93,7 +93,7 @@ export function listInventoryFiles(path: string): readonly string[] {
 
 export const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory()
 
-/** Returns the SOPS file that takes the place of a vault, if there is one. */
+/** Given the path of an Ansible Vault file, returns the SOPS-encrypted file that replaces it, or undefined if there is none. */
 export type FindSopsFile = (vault: string) => SopsFile | undefined
 
 export interface InventoryWithVars {
@@ -149,7 +149,10 @@ function assumeVaultMaySetVarsOfAnyHost(
   return { groups: new Map(), hosts: new Map([...hosts.keys()].map(host => [host, vaultFiles])) }
 }
 
-/** Makes up an inventory for these groups. `unread` has the entries of `group_vars` and `host_vars` that concern none of its hosts. */
+/**
+ * Generates an example inventory with placeholder hosts for the given Ansible groups. In the result, `unread` lists the paths in
+ * `group_vars` and `host_vars` that were skipped because they match no group or host of the example.
+ */
 export function createExampleInventoryWithVars(
   groups: NamedGroups,
   inventoryFolders: readonly string[],
@@ -175,7 +178,8 @@ export function createExampleInventoryWithVars(
     ...groupVarsPaths.filter(path => !isKnownGroup(getGroupOrHostName(path))),
     ...hostVarsPaths.filter(path => !inventory.hosts.has(getGroupOrHostName(path))),
   ]
-  // The real hosts may belong to those other groups too, so their encrypted values may override any.
+  // The user's real hosts may belong to the groups that we skipped. So if a skipped file contains Ansible Vault data, we must
+  // assume that it can override any variable.
   const encrypted = unread
     .flatMap(listVarsFiles)
     .filter(path => JSON.stringify(readText(path)).includes('$ANSIBLE_VAULT'))

@@ -107,7 +107,8 @@ export function importAnsiblePlaybook(
       ...(options.invalid && { invalid: options.invalid }),
     })
     if ('message' in result || isLocal) return result
-    // Only the conversion shows which groups the plays and their tasks name, so it is repeated with hosts for them.
+    // Without an inventory, we generate example hosts for each group that the playbook mentions. We learn those groups only by
+    // converting the playbook, so convert it again whenever new groups turn up.
     const more = [...result.namedGroups].filter(([name, size]) => size > (groups.get(name) ?? 0))
     if (!sources && more.length > 0) return convert(new Map([...groups, ...more]), false)
     return result.isLocal ? convert(groups, true) : result
@@ -115,7 +116,10 @@ export function importAnsiblePlaybook(
   return convert(new Map(), false)
 }
 
-/** Reads the `ansible.cfg` that Ansible would take in the current folder, or else in the playbook's. */
+/**
+ * Finds and reads `ansible.cfg` in Ansible's search order. Unlike Ansible, we also look in the playbook's folder, right after the
+ * current folder.
+ */
 export function readAnsibleCfg(playbookFolder: string, { cwd, env }: Io): Settings {
   const named = env['ANSIBLE_CONFIG']
   const path = [
@@ -127,7 +131,7 @@ export function readAnsibleCfg(playbookFolder: string, { cwd, env }: Io): Settin
   return parseSettings(readTextOrFail(path, 'make the file readable'), relative(cwd, path))
 }
 
-/** Returns the paths of a setting, which are relative to its file. */
+/** Returns the paths that an `ansible.cfg` setting lists. Relative paths are resolved against the folder of `ansible.cfg`. */
 function listPathsOfSetting(
   settings: Settings,
   names: readonly string[],
@@ -139,7 +143,10 @@ function listPathsOfSetting(
   return paths.map(path => resolve(folder, path.trim().replace(/^(~|\$HOME)(?=\/)/, io.env['HOME'] ?? '~')))
 }
 
-/** Returns the paths of the inventory that `ansible.cfg` names, unless it is missing or dynamic. */
+/**
+ * Returns the paths in the `inventory` setting of `ansible.cfg`. Returns undefined if there are none, or if any path is missing
+ * or is a dynamic inventory.
+ */
 export function findDefaultInventory(playbookFolder: string, io: Io): readonly string[] | undefined {
   const named = listPathsOfSetting(readAnsibleCfg(playbookFolder, io), ['inventory'], ',', io)
   const isUsable = named.length > 0 && named.every(isStaticInventory)
@@ -173,7 +180,10 @@ function describeUnreadInventory(
   return warnings
 }
 
-/** @param file the inventory's first source, or undefined for an inventory that is made up */
+/**
+ * Converts an Ansible inventory and its variables.
+ * @param file the inventory's first file or folder, or undefined if we generated an example inventory
+ */
 function convertHosts(
   { inventory: written, readVars }: InventoryWithVars,
   file: string | undefined,
@@ -221,8 +231,8 @@ function convertHosts(
 }
 
 /**
- * Creates a file lookup with Ansible's search order: the role first, then the folders.
- * @param folders that of the current file of tasks, if any, and last that of the playbook
+ * Creates a file lookup with Ansible's search order: first the role's folder, then `folders`.
+ * @param folders the folder of the current task file (if any), followed by the playbook's folder
  */
 function createAnsibleFileLookup(
   folders: readonly string[],

@@ -3,7 +3,7 @@ import type { ImportReportEntry } from '../../import/outcome.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
 
-/** The parts of a report that is ordered by weight, heaviest first. */
+/** The section headings of the import report, most important first. */
 const HEADINGS = {
   differs: 'Behaves differently',
   left: 'Not converted',
@@ -13,13 +13,16 @@ const HEADINGS = {
   none: 'Without effect on the hosts',
 }
 
-/** Prints each entry that was not simply copied, in the order of the imported file. */
+/** Prints the import report in the order of the imported file. Values that were copied unchanged are omitted. */
 export function printImportReport(file: string, entries: readonly ImportReportEntry[], io: Io): void {
   for (const entry of entries) if (entry.became !== 'carried') io.out(formatEntry(file, entry))
   printCounts(entries, 'values', io)
 }
 
-/** Prints the entries in the order of their weight, and each text once, with all its places. Rare cases are only counted, unless `verbose`. */
+/**
+ * Prints the import report grouped by importance. A message that occurs several times is printed once, followed by all its
+ * locations. Messages about rare cases are shown only with `--verbose`; otherwise we just print their number.
+ */
 export function printWeightedReport(
   { file, verbose }: { readonly file: string; readonly verbose?: boolean },
   entries: readonly ImportReportEntry[],

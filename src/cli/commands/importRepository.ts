@@ -48,7 +48,7 @@ export interface RepositoryArgs {
 interface Job {
   readonly isWhole: boolean
   readonly outputFolder: string
-  /** Ansible's playbook for each file to write. */
+  /** Maps the name of each playbook that we will write to the path of the Ansible playbook from which it is converted. */
   readonly playbooks: ReadonlyMap<string, string>
   readonly inventories: readonly NamedInventory[]
   readonly vaults: Vaults
@@ -126,7 +126,10 @@ function convertPlaybook(
   })
 }
 
-/** A task whose steps `validate` refuses is not converted, so the conversion is repeated without it. */
+/**
+ * Converts Ansible playbooks, writes the result, and validates it. If the steps generated for an Ansible task fail validation, we
+ * repeat the conversion and leave that task unconverted.
+ */
 export async function importRepository(args: RepositoryArgs, io: Io): Promise<number> {
   const job = findJob(args, io)
   const { outputFolder, vaults } = job
@@ -180,7 +183,7 @@ export async function importRepository(args: RepositoryArgs, io: Io): Promise<nu
     const unread = `; a role or file that could not be read counts as one task (${unreadFiles} here)`
     io.out(`${translated} of ${tasks.size} tasks are translated${unreadFiles > 0 ? unread : ''}\n`)
     if (vaults.missing.size > 0) io.out(describeVaults())
-    // The report has named the placeholders already.
+    // Hide the warnings about placeholder steps for unconverted tasks, because the import report above already lists those tasks.
     const shown = diagnostics
       .filter(one => !means(one, 'placeholder'))
       .map(one => ({ ...one, file: show(one.file) }))
@@ -197,7 +200,10 @@ export async function importRepository(args: RepositoryArgs, io: Io): Promise<nu
   }
 }
 
-/** Writes nothing if a file would be lost. Returns the paths of the files that are new. */
+/**
+ * Writes the converted files, and returns the paths that did not exist before. Without `force`, throws before writing anything if
+ * an existing file's content would be lost.
+ */
 function writeLayout(
   { files, templates }: Layout,
   folder: string,
@@ -213,7 +219,7 @@ function writeLayout(
     const [path, file] = [join(folder, name), files.get(name)]
     const existing = existsSync(path) ? tryDecodeText(readFileSync(path), path) : undefined
     const wanted = texts.get(name) ?? (file && render(file))
-    // An earlier import of another playbook may have written the same file.
+    // An existing file with the same content is no conflict. It may come from an earlier import of another Ansible playbook.
     const isSame =
       typeof existing === 'string' && existing.replace(/^# yaml-language-server.*\n/, '') === wanted
     if (existing !== undefined && !isSame)
@@ -248,7 +254,7 @@ function listPairs({ files }: Layout): readonly { readonly playbook: string; rea
     )
 }
 
-/** Validates each playbook with each of its inventories. The files of the result have absolute paths. */
+/** Validates each generated playbook with each of its inventories. The returned diagnostics have absolute file paths. */
 async function checkLayout(layout: Layout, folder: string): Promise<readonly Diagnostic[]> {
   const found = new Map<string, Diagnostic>()
   for (const { playbook, inventory } of listPairs(layout))

@@ -22,7 +22,7 @@ import type { SopsFile } from '../../import/ansible/vaultFiles.ts'
 
 export interface NamedInventory {
   readonly name: string
-  /** Its files and folders, relative to the working folder. */
+  /** The files and folders that make up the inventory, relative to the current directory. */
   readonly sources: readonly string[]
 }
 
@@ -39,7 +39,7 @@ function hasText(path: string, test: (text: string) => boolean): boolean {
 export function listAnsiblePlaybooks(root: string): readonly string[] {
   const hasPlays = (text: string): boolean => {
     const parsed = isAnsiblePlaybook(text) ? parseAnsibleYaml(text) : undefined
-    // A playbook that cannot be parsed is not passed over: its import says what is wrong.
+    // If a file looks like an Ansible playbook but has a syntax error, list it anyway, so that the import reports the error.
     if (parsed === undefined || 'message' in parsed) return parsed !== undefined && /\bhosts *:/.test(text)
     const keys = asList(parsed.value).flatMap(play => Object.keys(asMap(play)))
     return keys.some(key => key === 'hosts' || key.endsWith('import_playbook'))
@@ -68,7 +68,8 @@ export function listAnsibleInventories(root: string, io: Io): readonly NamedInve
     ...environments.map(folder => listEntries(folder).filter(isInventoryFile)),
     ...[...folders, ...listEntries(root).filter(isUsualName)].filter(isInventoryFile).map(path => [path]),
   ].filter(paths => paths.length > 0)
-  // The files of a folder that `ansible.cfg` names are one inventory.
+  // If `ansible.cfg` names a folder as the inventory, all files in that folder form a single inventory, so do not also list them
+  // separately.
   const usual = findDefaultInventory(root, io)?.map(path => resolve(io.cwd, path)) ?? []
   const isPartOfUsual = (path: string): boolean => usual.includes(path) || usual.includes(dirname(path))
   const all = [...(usual.length > 0 ? [usual] : []), ...found.filter(paths => !paths.some(isPartOfUsual))]
@@ -78,7 +79,10 @@ export function listAnsibleInventories(root: string, io: Io): readonly NamedInve
   )
 }
 
-/** Finds the variables on which inventories disagree, so that each conversion asks whether a host has them. */
+/**
+ * When a repository has several inventories, finds the variables that some hosts have and other hosts lack. The converted
+ * playbook must not assume that such a variable is defined.
+ */
 export function findUnevenNames(
   inventories: readonly NamedInventory[],
   playbookFolder: string,
@@ -99,9 +103,13 @@ export function findUnevenNames(
   return new Map(names.map(name => [name, { isAbsentFromAnInventory: isAbsent(name) }]))
 }
 
-/** Notes which vaults a conversion reads, and whether their SOPS files exist. */
+/**
+ * Tracks the Ansible Vault files that an import needs. We cannot read those files, so the user has to re-encrypt each with SOPS.
+ */
 export class Vaults {
-  /** The SOPS file to make for each vault that has none. Both paths are absolute. */
+  /**
+   * Maps each Ansible Vault file that has no SOPS replacement yet to the path where the replacement belongs. Both are absolute.
+   */
   readonly missing = new Map<string, string>()
   readonly #root: string
   readonly #outputFolder: string
@@ -111,7 +119,9 @@ export class Vaults {
     this.#outputFolder = outputFolder
   }
 
-  /** @param used gets the SOPS files that are found */
+  /**
+   * Returns a function that looks up the SOPS replacement of an Ansible Vault file. Each file that it finds is added to `used`.
+   */
   createFinder(used = new Map<string, SopsFile>()): FindSopsFile {
     return vault => {
       const name = nameSopsFile(relative(this.#root, vault))
@@ -129,7 +139,10 @@ export class Vaults {
     }
   }
 
-  /** Returns the commands that encrypt the vaults anew. The plain text only passes through a pipe. */
+  /**
+   * Returns the shell commands with which the user can convert the Ansible Vault files to SOPS. The commands use a pipe, so the
+   * decrypted secrets are never written to disk.
+   */
   listCommands(cwd: string): readonly string[] {
     const show = (path: string): string => quote(relative(cwd, path))
     return [

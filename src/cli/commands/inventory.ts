@@ -59,7 +59,7 @@ async function describeHost(
     return undefined
   })
   const unset = options.open?.[host.name] ?? []
-  // Other tools may be started in another folder.
+  // Print absolute paths, because the tool that reads our output may run in a different directory.
   const toAbsolute = (path: string): string => (path.startsWith('~/') ? path : resolve(io.cwd, path))
   const { knownHostsFiles, hostKeys } = options
   return {
@@ -77,7 +77,10 @@ async function describeHost(
   }
 }
 
-/** Lists what runbook takes from OpenSSH's configuration for the host's address, beside user and port. */
+/**
+ * Lists the settings, such as `ProxyJump`, that runbook picks up from the user's OpenSSH config for a host. The user name and
+ * port are handled separately.
+ */
 function listInheritedSettings(
   { jump, identityFile }: Pick<Host, 'jump' | 'identityFile'>,
   config: SshConfig,

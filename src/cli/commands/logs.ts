@@ -36,7 +36,10 @@ interface LogsArgs {
 
 const DEFAULT_LINES = 100
 const POLL_MS = 1_000
-/** The first lines of all hosts are sorted by time. A host that takes longer holds back no other's. */
+/**
+ * How long to wait for the first log lines from all hosts, so that we can print them sorted by time. After this timeout we print
+ * what we have, so that a slow host does not delay the whole output.
+ */
 const MERGE_MS = 3_000
 
 /** Prints the logs of a service, stack or product from all its hosts. Exits with 11 if some could not be read. */
@@ -85,7 +88,10 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   }
 }
 
-/** Refuses `logs FILE WHAT`. A stack's name may also be that of a folder, so the file's ending decides. */
+/**
+ * Throws if the user swapped the arguments, as in `runbook logs prod.yml web`. We check the file extension and not just whether
+ * the path exists, because a stack may have the same name as a local folder.
+ */
 function requirePlaybookLast({ what, file }: LogsArgs, { cwd }: Io): void {
   if (!/\.(ya?ml|json)$/.test(what) || !existsSync(resolve(cwd, what))) return
   throw new CommandError(
@@ -114,7 +120,10 @@ function selectTarget({ what, limit }: LogsArgs, topology: Topology): LogTarget 
   )
 }
 
-/** Collects lines until `flush` prints them by time. A host's problems are printed when they change. */
+/**
+ * Buffers log lines from several hosts until `flush` prints them sorted by time. An error in reading a host's logs is printed
+ * once, and again only if the error changes.
+ */
 function createPrinter(json: boolean, redact: Redact, io: Io) {
   const toSafeText = (text: string): string => redact.text(sanitizeOutput(redact.text(text)))
   const problemsByHost = new Map<HostName, string>()

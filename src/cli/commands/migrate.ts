@@ -45,7 +45,10 @@ interface MigrateArgs extends DestinationArgs, RunArgs {
   readonly json: boolean
 }
 
-/** Copies DTR's images to another registry or switches its clients, or copies images into the open-source registry. */
+/**
+ * Implements `runbook migrate`. Copies images from DTR (Docker Trusted Registry) to another registry, or switches DTR's clients
+ * between the two. With `--from`, copies images from any registry into the playbook's open-source registry instead.
+ */
 export async function migrateImages(args: MigrateArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const { file, from, way } = args

@@ -22,7 +22,7 @@ interface NewArgs {
   readonly out?: string
   readonly force: boolean
   readonly yes: boolean
-  /** Answers that are given in advance. */
+  /** Any other flag answers one of the interactive questions, which is then not asked. */
   readonly [flag: string]: unknown
 }
 

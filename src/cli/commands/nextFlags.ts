@@ -19,12 +19,15 @@ export interface PlanScopeFlags {
   readonly mayFail?: number
 }
 
-/** Picks the flags that an advised command repeats. */
+/** Picks the flags that must be repeated when we suggest a follow-up command, so that it acts on the same hosts and steps. */
 export function pickScopeFlags({ prune, without, only, mayFail }: PlanScopeFlags) {
   return { prune, without, only, mayFail }
 }
 
-/** Turns `--tags`, `--skip-tags`, `--start-at` and `--limit` into terms of `--only`, which saved plans, resumes and advice keep. */
+/**
+ * Rewrites `--tags`, `--skip-tags`, `--start-at` and `--limit` as entries of `--only`, such as `tag:web`. Saved plans, resumed
+ * runs and suggested commands all preserve `--only`, so they preserve these flags too.
+ */
 export function mergeSelectionFlags<Args extends PlanScopeFlags>(args: Args, cwd: string): Args {
   const split = (flag: string, list: string | undefined): readonly string[] => {
     const words = (list ?? '').split(/[,\n]/).flatMap(word => word.trim() || [])

@@ -1,4 +1,5 @@
-// A task in which `exec` can run a command while its service is down: a copy of the service that only sleeps.
+// `runbook exec` needs a running container. For a swarm service that is down, we create a temporary copy of the service whose
+// container just runs `sleep`, and run the user's command there.
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
@@ -13,11 +14,11 @@ import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { callEngine } from './execInService.ts'
 
-/** A copy whose controller has died ends by itself. */
+/** How long the temporary container sleeps. If runbook dies before it can clean up, the container exits after this time. */
 const LIFETIME_SECONDS = 86_400
 const START_TRIES = 60
 
-/** Creates the copy, and returns how to await its task and how to remove it. */
+/** Creates a temporary copy of a swarm service. Returns functions that wait for the copy's task to start, and remove the copy. */
 export async function createOneOffService(
   service: string,
   name: string,
@@ -32,7 +33,8 @@ export async function createOneOffService(
       '`runbook status FILE` says what to do',
     )
   const sleep = { Command: ['sleep', String(LIFETIME_SECONDS)], Args: null, StopSignal: 'SIGKILL' }
-  // No client may reach the copy: it has no port, no alias in a network, and no label that a proxy could read.
+  // The temporary service must not receive client traffic. So drop the published ports, the network aliases, and the labels by
+  // which a reverse proxy could discover the service.
   const copy = applyPatch(applyPatch(spec, { Mode: null, Labels: null, EndpointSpec: null }), {
     Name: name,
     TaskTemplate: {

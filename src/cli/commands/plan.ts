@@ -62,7 +62,8 @@ export interface PlanArgs extends PlanDetailFlags, PlanScopeFlags {
 
 export function plan(args: PlanArgs, io: Io): Promise<number> {
   const { out, ...withoutOut } = args
-  // A saved plan is JSON, so a file that is named after another chosen format is meant to get that format.
+  // `--out` normally saves the plan as JSON. But if the file's extension matches `--format`, the user wants the rendered plan in
+  // that file instead.
   const isDocument = args.format !== 'json' && out?.endsWith(`.${args.format}`) === true
   return isDocument ? showPlan(withoutOut, redirectResult(out, io)) : showPlan(args, io)
 }
@@ -104,7 +105,7 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
   const pending = listPendingSteps(report)
-  // The last wait for a service's client changes nothing.
+  // A plan ends with steps that just check whether services answer requests. These steps change nothing, so do not count them.
   const hasWork = pending.some(({ kind }) => kind !== 'service.answer' && kind !== 'stack.answer')
   for (const { title } of hasWork ? [] : listStepsKnownToBeDue(observation))
     io.err(`warning: a client is not served, so this check would fail: ${title}\n`)
@@ -114,7 +115,10 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
   return args.detailedExitcode && hasWork ? exits.changes : exits.ok
 }
 
-/** Goes by all answers. A saved plan lacks those that change by themselves, such as what a client gets. */
+/**
+ * Lists the steps that are certain to run. We recompute this from all query results, because a saved plan omits the results that
+ * can change at any moment, such as whether a service answers requests.
+ */
 function listStepsKnownToBeDue({ plan: compiled, facts }: Observation): readonly Step[] {
   const due = forecastPlan(compiled, facts).filter(({ will }) => will === 'run')
   return compiled.steps.filter(({ id }) => due.some(({ step }) => step === id))

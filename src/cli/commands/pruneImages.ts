@@ -1,4 +1,5 @@
-// Removes the stacks' old images. It takes no lock and starts no job, since both need room on the disk.
+// Removes old Docker images of the playbook's stacks. This has to work on a full disk, so it neither locks the hosts nor runs its
+// commands as background jobs, both of which need disk space.
 import { PassThrough } from 'node:stream'
 import { noteChangedHost } from '../../adapters/terminal/changeLog.ts'
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
@@ -46,7 +47,7 @@ export async function pruneImages({ file, yes, dryRun }: PruneImagesArgs, io: Io
     )
   await using connection = await openHostSessions(topology, folder, io, undefined, dryRun ? 'look' : 'change')
   let code: number = exits.ok
-  /** Returns undefined after a failure, which it reports. */
+  /** Runs `send` on a host. If Docker fails or the host is unreachable, prints the error and returns undefined. */
   const ask = async <T>(host: HostName, send: (session: Session) => Promise<T>): Promise<T | undefined> => {
     try {
       return await send(await connection.sessions.to(host))
@@ -79,7 +80,10 @@ export async function pruneImages({ file, yes, dryRun }: PruneImagesArgs, io: Io
 const formatNames = (images: readonly OldImage[]): string =>
   sanitizeOutput([...new Set(images.map(({ name }) => name))].join(', '))
 
-/** The images of a release that is under way may not be among the kept ones yet. */
+/**
+ * Warns if another run holds a lock on the hosts. That run may be deploying a stack whose new images are not yet on our list of
+ * images to keep, so we could delete them.
+ */
 async function warnOfRuns(hosts: readonly HostName[], { sessions }: Connection, io: Io): Promise<void> {
   const { leases } = await readLeases(hosts, sessions)
   const lease = leases.find(({ state }) => state === 'held' || state === 'interrupted')
@@ -97,8 +101,9 @@ async function listImages(session: Session): Promise<string> {
 }
 
 /**
- * Removes the images, and in a second round the tags that have outlived their digests. Only the next listing shows whether
- * that worked: Docker also reports an error for a name that went with another name of the same image.
+ * Removes images in two rounds, because a tag can remain after we have removed the image's digest reference. To check for success
+ * we list the images again, instead of trusting the exit code: `docker image rm` also fails for a name that has already
+ * disappeared along with another name of the same image.
  */
 async function removeImages(
   session: Session,
@@ -109,7 +114,7 @@ async function removeImages(
   let reason = ''
   for (let round = 0; round < 2; round += 1) {
     const argv = ['docker', 'image', 'rm', ...new Set(left.map(({ reference }) => reference))]
-    // The session of a dry run has no `stream`.
+    // `session.stream` is optional because the read-only sessions of a dry run do not provide it.
     const exit = await session.stream?.({ argv, env: {} }, new PassThrough().resume(), TIMEOUT_MS)
     reason = exit?.stderr.trim() ?? ''
     left = await listOld(session)

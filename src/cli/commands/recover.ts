@@ -21,7 +21,10 @@ export interface RecoverArgs extends Omit<RecipeArgs, 'file'> {
   /** Name of the recovery procedure to run, or a playbook path to list the available procedures instead. */
   readonly scenario: string
   readonly file?: string
-  /** Further hosts to leave out, which the recipe may remove from the cluster. */
+  /**
+   * Comma-separated hosts to declare lost. They are skipped as with `--without`, and the recovery may remove them from the
+   * cluster.
+   */
   readonly giveUp?: string
 }
 
@@ -44,7 +47,10 @@ export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
   )
 }
 
-/** Accepts `recover FILE RECIPE`, and a recipe alone for the default playbook. */
+/**
+ * The usual form is `runbook recover PROCEDURE FILE`. We also accept the two arguments in reverse order, and a procedure name
+ * without a file, which then means the default playbook.
+ */
 function normalizeRecipeAndFileArguments(args: RecoverArgs, io: Io): RecoverArgs {
   const { scenario: firstWord, file: secondWord } = args
   const isRecipe = (word: string): boolean => findRecipeByName(word) !== undefined

@@ -45,7 +45,8 @@ export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io
   return repeatCommandOfRun({ ...flags, dryRun }, run, io).catch((error: unknown) => {
     if (error instanceof Unapproved)
       throw new CommandError(error.exit, error.message, adviseOnSigning(args, run, io))
-    // A migration has `migrate back` for giving up, and a reset is left to its own advice. An edit can be corrected.
+    // If the new plan is refused, we suggest abandoning the run, except where there is a better way out. A migration is undone
+    // with `runbook migrate back`, a reset gives its own advice, and after `--edited` the user can correct the playbook.
     const hasOwnAdvice =
       args.continuation !== undefined || origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
     if (!(error instanceof CommandError) || error.exit !== 'refused' || hasOwnAdvice) throw error
@@ -54,7 +55,10 @@ export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io
   })
 }
 
-/** Earlier versions did not store the branch. Of a run of `ci apply`, it is still certain that it had one. */
+/**
+ * A run started by `runbook ci apply` always used the approval rules of some git branch, but older versions of runbook did not
+ * store which branch. For such a run, throws unless the user names the branch.
+ */
 function requireKnownRules(args: ReplanArgs, { at, origin }: StartedRun, io: Io): void {
   if (!origin.reviewed || origin.approvalBranches || listApprovalBranches(args, io).length > 0) return
   throw new CommandError(
@@ -107,7 +111,7 @@ async function repeatCommandOfRun(
           ...common,
           savesAs: args.out,
           yes,
-          // An edit is judged as by `apply`.
+          // If the playbook was edited since the run started, validate it as strictly as `runbook apply` would.
           toleratesRisks: !(await hasPlaybookChanged(run, { ...io, err: () => undefined })),
           prune: origin.prune === true,
           ...mayFail,

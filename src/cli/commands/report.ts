@@ -95,7 +95,10 @@ function listRemarks({ at, origin, past }: StoredRun): readonly string[] {
   ].filter(remark => remark !== false)
 }
 
-/** The journal has its secrets masked already. A report is passed on, so it also hides what only looks like one. */
+/**
+ * Masks sensitive text in a report. Known secrets are already masked in the run's log. But reports are shared with other people,
+ * so we also mask what merely looks like a secret, such as a password in a URL.
+ */
 function withTextsMasked(document: ReportDocument, { inputs }: RunRecord): ReportDocument {
   const redact = createRedact()
   for (const [name, value] of inputs) if (isSecretInputName(name)) redact.add(value)

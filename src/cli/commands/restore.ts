@@ -33,9 +33,9 @@ import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
 export interface RestoreArgs extends RunArgs {
   readonly file: string
   readonly set?: string
-  /** The playbook of the environment whose set is restored. */
+  /** The playbook of another environment, such as production, whose backup is restored onto this environment. */
   readonly from?: string | undefined
-  /** The volumes to restore alone, separated by commas. */
+  /** Comma-separated volumes. If set, only these volumes are restored instead of the whole cluster. */
   readonly volume?: string
   readonly to?: string
   readonly path?: string
@@ -47,7 +47,7 @@ export interface RestoreArgs extends RunArgs {
 
 type HeldArgs = RestoreArgs & { readonly only: RestoreSource['only']; readonly hold?: BackupHold }
 
-/** Rebuilds a cluster from a backup set. Checks the set before it shows the plan and asks for confirmation. */
+/** Rebuilds a cluster from a backup. The backup is verified first; then we show the plan and ask for confirmation. */
 export const restore = (args: RestoreArgs, io: Io): Promise<number> =>
   reportingRisks('the restore', args, io, holdAndRestore)
 
@@ -63,7 +63,8 @@ async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
       'restore the whole backup, or volumes',
     )
   const only = parseScopeFlags(typed, playbook)
-  // A repair has listed the stores, and no host of a copy's original is asked.
+  // Before restoring, we normally copy any missing backups into the backup store. Skip this within `runbook repair`, which has
+  // already looked for backups, and with `--from`, where we must not contact the other environment's hosts.
   const mustListStores = !typed.stage && typed.from === undefined
   const fetchArgs = { ...typed, namedBackup: typed.set, yes: typed.yesName === playbook.topology.name }
   const backupFolder = mustListStores ? await gatherBackups(playbook, fetchArgs, io) : typed.backupFolder
@@ -78,7 +79,8 @@ async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
     if (hold.isTaken()) await release()
     throw error
   })
-  // A run that has stopped may be resumed, and then needs its set again.
+  // Remove the backup's "in use" flag only after success. A restore that has stopped may be resumed, and then needs the backup
+  // again.
   if (code === exits.ok) await release()
   return code
 }
@@ -128,8 +130,9 @@ async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
 }
 
 /**
- * Asks the old machines by SSH, since NAT or a firewall may hide them from the new hosts.
- * One that serves now, or may, is not given up: the playbook may be a copy of one whose cluster lives.
+ * Returns the machines of the backed-up cluster that are gone. We try each old machine over SSH, because NAT or a firewall may
+ * hide it from the new hosts. A machine that may still be running is not treated as lost, because this playbook could be a copy
+ * of the playbook of a cluster that is still in use.
  */
 async function findLostMachines(
   playbook: ValidPlaybook,
@@ -253,7 +256,7 @@ function parseServiceFlag(
   )
 }
 
-/** Resolves `--volume`, which takes Docker's names or the keys of the Compose files, and `--to`. */
+/** Parses the flags `--volume` and `--to`. A volume can be given by its full Docker name or by its key in the Compose file. */
 export function parseVolumeFlags(
   { volume, to }: Pick<RestoreArgs, 'volume' | 'to'>,
   { topology }: ValidPlaybook,

@@ -77,12 +77,12 @@ export interface ResumeArgs extends DisplayFlags, AnswerFlags, Omit<RunArgs, 'dr
   readonly fromHost?: string
   /** Finishes the run with a new plan based on the hosts' current state. */
   readonly replan?: boolean
-  /** Finishes the run with the playbook as it is now, without repeating a finished custom step. */
+  /** Finishes the run using the edited playbook. User-defined steps that have already finished are not repeated. */
   readonly edited?: boolean
   readonly dryRun?: boolean
   readonly out?: string
   readonly plan?: string
-  /** With `edited`: the finished step with which to begin again. */
+  /** Used with `--edited`: the name of an already finished step from which to run the playbook again. */
   readonly startAt?: string
 }
 
@@ -104,7 +104,7 @@ async function resumeRun(
   const runsDir = resolvePath(io.cwd, args.runsDir)
   const { at, plan, origin, past } = storedRun
   rememberFlagsOfRun(origin)
-  // A collection that fails must not leave the registry read-only.
+  // Registry garbage collection makes the registry read-only while it runs. So if a resumed collection fails, always roll back.
   const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure
   if (origin.fetched) {
     const stepsAhead = listStepsThatResumeMayRun(storedRun, onFailure)
@@ -143,7 +143,8 @@ async function resumeRun(
       const isRefused = (await planRunAgain(storedRun, io)).isAccepted === false
       return formatCommand(isRefused ? { verb: 'status', file: apply.file } : apply)
     }
-    // Another `apply` would carry out the whole procedure again.
+    // If the playbook has changed since the run started, we suggest another `runbook apply` afterwards. That does not suit a
+    // one-off task (`procedure: true`), because a new apply would repeat all of its steps.
     const isApplyOutdated = changes.length > 0 && origin.by === undefined && !plan.procedure
     const code = await runLocked({
       plan,
@@ -219,7 +220,8 @@ async function continueWithEditedPlaybook(
   if (judgeRun(readFolderEvidence(run)).is === 'finished') return concludeFinishedRun(run, args, io)
   requireEditableRun(run, io)
   const assumed = parseAssumptions(args.assume, run)
-  // The finished steps count only if no other run has changed the hosts since, and none was reinstalled.
+  // We may skip the finished steps only if their effects are still in place. So first check that no other run has changed the
+  // hosts in the meantime, and that no host was reinstalled.
   const journal = await disconnectAfter(
     await connectToContinueRun(run.origin, run.plan, io),
     async connection => {
@@ -246,7 +248,10 @@ function parseAssumptions(flag: string | undefined, { at, plan }: StoredRun): As
   return new Map(entries)
 }
 
-/** A plain resume takes a decision on each step that it asks about, and on one other step. */
+/**
+ * Splits the values of `--assume`, by which the user states the outcome of interrupted steps. The user may name every step for
+ * which runbook demands a decision, such as a failed HTTP request. Without `--edited`, at most one further step may be named.
+ */
 function splitAssumptions(assumed: Assumptions, run: StoredRun) {
   const asked = new Set(listRequestsToDecide(run).map(({ id }) => id))
   const [assume, second] = [...assumed].flatMap(([step, done]) => (asked.has(step) ? [] : { step, done }))
@@ -264,7 +269,10 @@ function splitAssumptions(assumed: Assumptions, run: StoredRun) {
 
 const isRescueOrAlwaysStep = ({ cleanup }: Step): boolean => cleanup !== undefined
 
-/** After a cleanup, finished steps begin again. */
+/**
+ * Lists the steps that resuming could execute. This is normally just the unfinished steps. But after cleanup steps (`rescue` or
+ * `always`) have run, finished steps may run again too.
+ */
 function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefined) {
   const { steps } = run.plan
   const mayRepeatDoneSteps = replayJournal(run).cleanup !== undefined || steps.some(isRescueOrAlwaysStep)
@@ -273,7 +281,10 @@ function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefi
   return [...forwardSteps, ...(onFailure === 'rollback' ? undoSteps : [])]
 }
 
-/** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
+/**
+ * Throws if the run cannot be resumed. An unreachable host is not an error here, because our later attempt to lock that host
+ * reports why it does not answer.
+ */
 async function requireResumable(run: StoredRun, question: RunQuestion, io: Io): Promise<void> {
   const { ofOldPlan, state } = await judgeStoppedRun(run, question, io)
   if (ofOldPlan.is === 'resumable' || ofOldPlan.is === 'waiting') return
@@ -288,7 +299,10 @@ async function releaseLocksThatWouldBlockNextApply(run: StoredRun, state: RunSta
   if (wasReplacedByLocalRun) await releaseRun(run, 'replaced', io)
 }
 
-/** Ends a run that is done: unlocks the hosts that were unreachable at its end, and looks at its result again. */
+/**
+ * Handles `runbook resume` for a run whose steps have all finished. Releases the locks left on hosts that were unreachable when
+ * the run ended, and verifies the run's result again.
+ */
 async function concludeFinishedRun(run: StoredRun, args: ResumeArgs, io: Io): Promise<number> {
   const { at } = run
   const { freed, unreachable } = await releaseRun(run, 'ok', io)

@@ -17,7 +17,7 @@ import { enterSandbox } from '../sandbox/io.ts'
 const FOLDER = 'sandbox'
 const DEFAULT_IMAGE = 'team/app:latest'
 
-/** Finds the sandbox around the current folder, or else the one directly below it. */
+/** Returns the sandbox folder that contains the current directory. Otherwise looks for a sandbox in the default subfolder. */
 function findNearestSandbox({ cwd }: Io): string | undefined {
   return findSandbox(cwd) ?? findSandbox(join(cwd, FOLDER))
 }
@@ -55,7 +55,10 @@ export async function sandboxUp(
   return sandboxStatus({ isBare: args.bare && settings === undefined }, io)
 }
 
-/** @param existing a sandbox without hosts, such as a clone of one */
+/**
+ * Creates a sandbox, which is a folder in which all commands act on simulated hosts.
+ * @param existing a sandbox folder that has no simulated hosts yet, for example because it was just cloned
+ */
 async function createSandbox(
   existing: string | undefined,
   { file, bare }: { readonly file?: string; readonly bare: boolean },
@@ -100,7 +103,7 @@ export async function sandboxDown(_: object, io: Io): Promise<number> {
   return exits.ok
 }
 
-/** Accepts the names of hosts with commas too, as `--without` has them. */
+/** Splits comma-separated host names, so that `a,b` works here just as it does in `--without`. */
 const splitNames = (names: readonly string[] = []): readonly string[] =>
   names.flatMap(name => name.split(','))
 
@@ -150,6 +153,6 @@ export async function sandboxServe(_: object, io: Io): Promise<number> {
   const { ended } = await serveSandbox(folder)
   io.out(`serving ${folder}\n`)
   await ended
-  // Commands on the simulated hosts may still be waiting.
+  // Exit explicitly, because simulated commands that are still waiting could keep the process alive.
   return process.exit(exits.ok)
 }

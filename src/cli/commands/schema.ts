@@ -9,7 +9,10 @@ export function schema({ what }: { readonly what: string }, io: Io): number {
   return exits.ok
 }
 
-/** Returns a schema as one file. That of inventories gets the playbook's, to which it refers. */
+/**
+ * Returns a self-contained JSON schema. The inventory schema refers to the playbook schema, so we embed the playbook schema in
+ * it.
+ */
 export function readSchema(name: string): string {
   const text = readShippedFile(`schemas/${name}.schema.json`).toString()
   if (name !== 'inventory') return text
@@ -17,7 +20,10 @@ export function readSchema(name: string): string {
   return `${JSON.stringify({ ...(JSON.parse(text) as object), $defs: { playbook } }, undefined, 2)}\n`
 }
 
-/** Derives the schema of a base or an environment: the other file may have any key, and `null` removes one. */
+/**
+ * Derives the JSON schema for a partial playbook, which extends another playbook or is extended by one. No key is required,
+ * because the other file may supply it. Values may be `null`, which removes an inherited key.
+ */
 function formatPartialSchema(playbookSchema: string): string {
   const loosen = (key: string, value: unknown): unknown => {
     if (key === 'required' ? Array.isArray(value) : key === 'dependentRequired') return undefined

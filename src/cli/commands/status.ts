@@ -39,7 +39,7 @@ export interface StatusArgs {
   readonly withoutPush?: true
 }
 
-/** Says whether clients are served, whether their data is there, and what to do. */
+/** Reports whether the cluster is serving clients and whether its data is intact, and suggests how to fix any problems. */
 export async function status(args: StatusArgs, io: Io): Promise<number> {
   const format = args.json ? 'json' : (args.format ?? 'text')
   if ((args.check && format !== 'text') || (args.watch && (args.check || format === 'prometheus')))
@@ -73,7 +73,9 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   })
 }
 
-/** Prints one line. Whatever keeps a monitoring plugin from looking ends as UNKNOWN. */
+/**
+ * Prints the status as one line, in the format of a monitoring plugin. Any error that prevents the check is reported as UNKNOWN.
+ */
 async function checkAsMonitoringPlugin(args: StatusArgs, io: Io): Promise<number> {
   const { line, code } = await withStatusReportCollector(args, io, collectReport => collectReport()).then(
     renderStatusForPlugin,
@@ -84,7 +86,7 @@ async function checkAsMonitoringPlugin(args: StatusArgs, io: Io): Promise<number
   return code
 }
 
-/** Connects to the hosts for as long as `use` asks for reports. */
+/** Connects to the hosts and calls `use` with a function that collects a fresh status report. Disconnects when `use` finishes. */
 async function withStatusReportCollector<T>(
   args: StatusArgs,
   io: Io,

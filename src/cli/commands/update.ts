@@ -48,7 +48,8 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   // Load each playbook the normal way first, so that syntax errors are reported as in every other command.
   for (const path of playbooks.filter(one => listGitSources(one, []) === undefined)) {
     const name = relative(io.cwd, path)
-    // The file of `hostsFrom` is often written later, and the folder's other playbooks do not need it.
+    // When updating a whole folder, skip an invalid playbook that has no `hosts` key. Its `hostsFrom` file often does not exist
+    // yet, and that should not block the update of the other playbooks.
     if (isFolder && !hasTopLevelKey(path, 'hosts'))
       io.err(
         `warning: ${name} is left out, since it has errors; ${formatCommand({ verb: 'validate', file: name })} shows them\n`,
@@ -107,7 +108,10 @@ function hasTopLevelKey(path: string, key: string): boolean {
   return typeof text === 'string' && new RegExp(`^(${key}|\\s*"${key}"):`, 'm').test(text)
 }
 
-/** Unless all that the folder's playbooks include was fetched, one may still need any old entry of runbook.lock. */
+/**
+ * Decides whether to keep the old runbook.lock entries that we did not fetch this time. We keep them all if any playbook in the
+ * folder is unreadable or includes a git source that we did not fetch, because that playbook might need any of the entries.
+ */
 function listOldPinsToKeep(oldPins: Pins, fetchedPins: Pins, playbooks: readonly string[]): Pins {
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
   const unfetchedPins = oldPins.filter(old => !isFetched(old))

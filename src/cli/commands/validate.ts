@@ -27,7 +27,7 @@ import { checkPlaybookWithOpenInputs } from '../../workflow/observe/load.ts'
 
 interface Target {
   readonly file: string
-  /** As it would be given to `-i`. */
+  /** The inventory to validate the file with, in the same form as the value of the `-i` flag. */
   readonly inventory?: string
 }
 
@@ -36,7 +36,7 @@ interface CheckedFile {
   /** Relative to the file's folder. */
   readonly inventory: string | undefined
   readonly diagnostics: readonly Diagnostic[]
-  /** Absent for a drill, and for a playbook with errors. */
+  /** The parsed playbook. Undefined if the playbook has errors, or if the file is a drill. */
   readonly topology?: Topology
 }
 
@@ -73,8 +73,10 @@ export async function validate(
 }
 
 /**
- * A playbook without hosts is checked with each inventory, and as a part of each playbook that extends it, unless that is
- * named anyway. A drill is checked with the inventories of its playbook.
+ * Lists the combinations of file and inventory to validate for one file:
+ * - A playbook without hosts is validated once with each of its inventories.
+ * - A base playbook is validated through each playbook that extends it, except those that are already on the command line.
+ * - A drill is validated with each inventory of its playbook.
  */
 async function listTargets(
   file: string,
@@ -111,7 +113,8 @@ function renderResult({ file, inventory, diagnostics, topology }: CheckedFile, i
   const name = nameWithInventory(file, inventory)
   if (diagnostics.length > 0) {
     if (inventory !== undefined) return `${renderDiagnostics(diagnostics, io.coloured.out)} in ${name}`
-    // A problem in a base may concern only one of its environments.
+    // Several playbooks can extend the same base file, and an error in the base may affect just one of them. So say which
+    // playbook we were validating.
     const hasBase = listBasesOfPlaybook(resolve(io.cwd, file)).length > 0
     return renderDiagnostics(diagnostics, io.coloured.out) + (hasBase ? ` in ${file} and its base` : '')
   }

@@ -10,7 +10,7 @@ const [CERTIFICATE_FILE, KEY_FILE] = ['registry-cert.pem', 'registry-key.pem']
 
 export const CERTIFICATE_FILES = [CERTIFICATE_FILE, KEY_FILE]
 
-/** A self-signed certificate is its own authority. */
+/** The `certificates` value for a generated playbook. The certificate is self-signed, so the same file also serves as the CA. */
 export const CERTIFICATES_SETTING = { ca: CERTIFICATE_FILE, cert: CERTIFICATE_FILE, key: `file:${KEY_FILE}` }
 
 /** Writes a self-signed certificate for a registry's host name into the folder of its playbook, and keeps the key out of Git. */

@@ -1,7 +1,7 @@
 // The YAML that all generated drills share.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 
-/** Formats the lines above a drill's `objectives`. */
+/** Formats the first lines of a generated drill file, up to where its `objectives` key follows. */
 export function formatDrillHead(name: string, titleYaml: string, cluster: string): string {
   return `drill: 1
 name: ${formatInlineYaml(name)}

@@ -21,14 +21,14 @@ import { findVolumeToLose, formatVolumeDrill } from './volumeDrill.ts'
 import { formatSpareDrill, SPARE_DRILL_TITLE } from './spareDrill.ts'
 import { canReset } from '../../procedures/reset/index.ts'
 
-/** A failure to practise. Its name is that of the recipe that recovers from it. */
+/** A failure that a generated drill can inject. `name` is also the name of the recovery procedure that repairs this failure. */
 interface Scenario {
   readonly name: string
   readonly title: string
-  /** The hosts that fail. None if the cluster is too small to survive this failure. */
+  /** The hosts on which the failure is injected. Empty if the cluster is too small to survive this failure. */
   readonly hosts: readonly string[]
   readonly fault: object
-  /** True if the recipe gives the hosts up, so that they have to rejoin. */
+  /** True if the recovery removes the failed hosts from the cluster, so that the drill has to join them again afterwards. */
   readonly givesUp?: true
 }
 
@@ -69,7 +69,10 @@ function listScenarios({ dtr, ucp, registry, loadBalancer }: Topology): readonly
   ].filter(({ hosts }) => hosts.length > 0 && (dtr ?? registry) !== undefined)
 }
 
-/** Asks for a drill on this cluster, and returns its text. `cluster` is the path of the playbook, as seen from the drill. */
+/**
+ * Asks the user which failure to practise, and returns the YAML of a drill for that failure.
+ * @param cluster the path of the playbook, relative to the drill file
+ */
 export async function askDrill(topology: Topology, cluster: string, ask: Ask): Promise<string> {
   const [scenarios, volume] = [listScenarios(topology), findVolumeToLose(topology)]
   const service = findServiceForDataLossDrill(topology)

@@ -6,7 +6,7 @@ import { ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
 
 type Hosts = { readonly [name: string]: string }
 
-/** The hosts that a kind of playbook has, and its sections after `hosts`. */
+/** The parts of a generated playbook that depend on its kind: the hosts, and the YAML sections that follow the `hosts` key. */
 interface Parts {
   readonly hosts: Hosts
   readonly sections: readonly string[]
@@ -17,7 +17,10 @@ interface Parts {
 /** The range of addresses that is reserved for documentation (RFC 5737). */
 const EXAMPLE_NETWORK = '198.51.100.'
 
-/** The groups of hosts by their flags. Example hosts get the addresses after `offset`. */
+/**
+ * The host groups that `runbook new` asks about, keyed by flag name. The example hosts of a group get consecutive IP addresses,
+ * whose last byte starts at `offset` + 1.
+ */
 const GROUPS = {
   managers: { text: 'Managers', prefix: 'm', offset: 10, count: 3, least: 1 },
   replicas: { text: 'Registry replicas', prefix: 'd', offset: 20, count: 3, least: 1 },
@@ -61,7 +64,10 @@ export const PLAYBOOK_KINDS = {
   },
 }
 
-/** Asks for a playbook of this kind, and returns its text, with the name of its open-source registry. */
+/**
+ * Asks the user the questions for a new playbook, and returns its YAML. If the playbook sets up an open-source registry, also
+ * returns the registry's host name.
+ */
 export async function askPlaybook(kind: keyof typeof PLAYBOOK_KINDS, ask: Ask) {
   const name = await ask(
     'name',

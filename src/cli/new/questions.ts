@@ -9,12 +9,15 @@ interface Question {
   readonly intro?: string
   readonly text: string
   readonly fallback: string
-  /** The form of a right answer, for the message about a wrong one. */
+  /** Describes a valid answer, such as 'the name of a user'. Shown when the user's answer is invalid. */
   readonly expected: string
   readonly accepts: (answer: string) => boolean
 }
 
-/** Returns the value of a flag. If the flag was not given, asks for it, or takes the default where nobody is asked. */
+/**
+ * Returns the answer to a question. If the user passed `flag`, its value is the answer. Otherwise we prompt the user, or use the
+ * question's default when running non-interactively.
+ */
 export type Ask = (flag: string, question: Question) => Promise<string>
 
 export function createAsk(flags: { readonly [flag: string]: unknown }, isAsking: boolean, io: Io): Ask {
@@ -34,7 +37,10 @@ export function createAsk(flags: { readonly [flag: string]: unknown }, isAsking:
   }
 }
 
-/** Builds a question whose answer becomes the value of a key of the playbook, and has that key's format. */
+/**
+ * Builds a question for the value of a playbook key, such as 'ssh.user'. Answers must match that key's pattern in the JSON
+ * schema.
+ */
 export function buildKeyQuestion(text: string, fallback: string, path: string, expected: string): Question {
   const { pattern = '^\\S+$' } = findSchemaAt(path.split('.'), {}) ?? {}
   return { text, fallback, expected, accepts: answer => new RegExp(pattern, 'u').test(answer) }
@@ -42,13 +48,14 @@ export function buildKeyQuestion(text: string, fallback: string, path: string, e
 
 export function buildAddressQuestion(text: string, fallback: string, expected: string): Question {
   const { accepts } = buildKeyQuestion(text, fallback, 'hosts.any.address', expected)
-  // The schema takes any digits and dots for a DNS name, but here they are a mistyped address or number.
+  // The schema accepts any mix of digits and dots as a DNS name, such as `10.0.0`. In an answer, that is a mistyped IP address or
+  // a number, so reject it.
   const isAddress = (answer: string): boolean =>
     accepts(answer) && (/[a-z]/i.test(answer) || isIP(answer) > 0)
   return { text, fallback, expected, accepts: isAddress }
 }
 
-/** Chooses one of the named options. They are listed before the question, and a number answers it too. */
+/** Prints a numbered list of options and asks the user to choose. The answer can be the option's name or its number. */
 export async function askChoice<Name extends string>(
   ask: Ask,
   flag: string,

@@ -1,4 +1,5 @@
-// The drills of a declared service: it loses its data on all members, one member stops, or its members fail in every way that `apply` repairs.
+// Generates drills for the systemd services declared under `services:`. There are three: the service loses its data on all hosts,
+// one host's instance stops, or the instances fail in each of the ways that `runbook apply` can repair.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder, listBackedUpServices } from '../../products/customServices/data.ts'
@@ -9,16 +10,23 @@ import {
   formatDrillPhasesOfFaultAndDetection,
 } from './drillParts.ts'
 
-/** Finds a backed-up service that has a folder to lose, and a client that notices. */
+/**
+ * Finds a service suitable for a data loss drill. The service must be backed up, and needs a data folder for the drill to delete
+ * and a `client.read` command with which to detect the loss.
+ */
 export function findServiceForDataLossDrill(topology: Topology): CustomService | undefined {
-  // A later service may be built on an earlier one, as a database is on its store of leader locks.
+  // Prefer services that are declared later, because they may depend on earlier services. For example, a database is declared
+  // after the key-value store that holds its leader lock.
   const dependentsFirst = listBackedUpServices(topology).toReversed()
   return dependentsFirst.find(({ members }) =>
     members.every(member => getDataFolder(member) && member.commands['client.read']),
   )
 }
 
-/** Finds a service that has a member to spare, and a client that notices. */
+/**
+ * Finds a service suitable for a drill that stops one instance. The service must have more instances than it needs, and a
+ * `client.read` command with which to detect an outage.
+ */
 export function findServiceForMemberStopDrill(topology: Topology): CustomService | undefined {
   const withSpareMember = listCustomServices(topology).filter(
     ({ members, needed }) => members.length > needed,
@@ -49,7 +57,10 @@ phases:
 export const describeMemberFailures = ({ name }: CustomService): string =>
   `One member of ${name} loses its data, then all stop in turn`
 
-/** With the drill of the service's loss, this one runs every command of a declaration but `leader` and `handOver`. */
+/**
+ * Formats a drill in which a service's instances fail in several ways. Together with the data loss drill, it exercises every
+ * command in the service's declaration except `leader` and `handOver`.
+ */
 export function formatMemberFailuresDrill(service: CustomService, name: string, cluster: string): string {
   const [first, ...others] = service.members.map(({ host }) => host)
   const stop = { do: 'stop-service', unit: service.units[0] }

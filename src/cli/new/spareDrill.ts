@@ -28,7 +28,10 @@ spare:
 `
 }
 
-/** Returns `KEY: null` for each of the keys that the section has, which removes it from an environment. */
+/**
+ * Returns `{ KEY: null }` for each given key that exists in `section`. In a playbook that extends another, `null` removes the
+ * inherited key.
+ */
 function removeKeys<Section extends object>(section: Section, ...keys: readonly (keyof Section)[]): object {
   return Object.fromEntries(keys.filter(key => key in section).map(key => [key, null]))
 }
@@ -39,10 +42,14 @@ function listConstraints(topology: Topology): readonly string[] {
     .flatMap(({ spec }) => spec.TaskTemplate.Placement?.Constraints ?? [])
 }
 
-/** Asks for an address for each host. The worker may be left out if nothing needs one. */
+/**
+ * Asks for the addresses of the spare hosts onto which a drill will restore the backup. The user may omit the worker's address if
+ * nothing in the playbook requires a worker node.
+ */
 async function askSpareHosts(topology: Topology, ask: Ask) {
   const constraints = listConstraints(topology)
-  // A service with `node.hostname == NAME` runs only on a spare host of that name.
+  // A swarm service with the constraint `node.hostname == NAME` can run only on a host with that name. So the spare hosts must
+  // reuse the names in such constraints.
   const pinned = constraints.flatMap(constraint => /^node\.hostname\s*==\s*(\S+)/.exec(constraint)?.[1] ?? [])
   const pick = (hosts: readonly string[], spare: string): readonly string[] =>
     hosts.some(host => pinned.includes(host)) ? hosts.filter(host => pinned.includes(host)) : [spare]
@@ -70,7 +77,10 @@ async function askSpareHosts(topology: Topology, ask: Ask) {
   }
 }
 
-/** A drill leaves out a client that it cannot send to the copy. */
+/**
+ * A stack's `client` check may point at the original cluster. If a drill cannot redirect that check to the restored copy, it
+ * skips the check. Returns a TODO comment that asks the user to supply such checks for the copy.
+ */
 function formatClientTodos(
   original: Topology,
   managers: readonly string[],
@@ -89,7 +99,7 @@ function formatClientTodos(
   return `\n# TODO give the copy its own client. A drill sends no request to ${hosts}\n# stacks:\n${stacks.join('')}`
 }
 
-/** Asks for the spare hosts, and returns the smallest environment of the playbook. */
+/** Asks for the spare hosts, and returns the YAML of a minimal variant of the original playbook that runs on those hosts. */
 export async function askSparePlaybook(
   original: Playbook,
   topology: Topology,
@@ -108,7 +118,8 @@ export async function askSparePlaybook(
   const { ssh, varsFiles, vars } = original
   const isInventory = topology.inventory !== undefined
   const sections = {
-    // An inventory inherits nothing from the original's.
+    // If the original uses an inventory, we generate a second inventory. Inventories do not inherit from each other, so copy
+    // these settings.
     ...(isInventory && { ...(ssh && { ssh }), ...(varsFiles && { varsFiles }), ...(vars && { vars }) }),
     ...(ucp && {
       ucp: { managers, workers: workers.slice(dtr ? 1 : 0), ...removeKeys(ucp, 'certificates', 'keepNodes') },

@@ -1,4 +1,4 @@
-// The versions that `runbook new` offers, those that have support first.
+// The software versions that `runbook new` lets the user choose from. Versions that are still supported are listed first.
 import { OWN_APT_KEY } from '../../products/docker/source.ts'
 import { type Ask, askChoice } from './questions.ts'
 
@@ -112,7 +112,7 @@ export const DTR_OFFERS: readonly (Offer & { readonly ucp: string; readonly dtr:
   },
 ]
 
-/** Asks for one of the offers. The first is the default. */
+/** Asks the user to choose a Docker Engine version from `offers`. The first version is the default. */
 export async function askVersions<One extends Offer>(offers: readonly One[], ask: Ask): Promise<One> {
   const versions = offers.map(({ docker }) => docker)
   const answer = await ask('docker', {

@@ -1,4 +1,4 @@
-// The drill in which a node is lost together with the volume of an application.
+// Generates a drill in which a swarm node is lost, together with an application's data volume on that node.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -13,10 +13,13 @@ import {
   formatDrillPhasesOfFaultAndDetection,
 } from './drillParts.ts'
 
-/** Finds a backed-up volume that the playbook ties to one worker, a database first, and guesses its application's address. */
+/**
+ * Finds a volume suitable for a data loss drill. The volume must be backed up, and its services must be pinned to a single
+ * worker. Database volumes are preferred. Also guesses the URL of the application that uses the volume.
+ */
 export function findVolumeToLose(topology: Topology) {
   const { managers: [manager = ''] = [], workers = [] } = (topology.backup && getClusterSpec(topology)) ?? {}
-  // The drill's fault takes only Docker's own data away.
+  // The drill simulates the loss by taking away Docker's own data, which does not affect bind-mounted folders. So skip those.
   const volumes = listVolumes(topology).filter(
     ({ name, decision }) => isBackedUp(decision) && !isFolder(name),
   )

@@ -37,7 +37,10 @@ interface SandboxIo extends Io {
   readonly callServer: Call<ServerCalls>
 }
 
-/** Seals this process, and returns the input and output with which commands work on the sandbox's hosts. */
+/**
+ * Switches this process into a sandbox: cuts it off from the network and from other programs, and returns an `Io` that directs
+ * all commands to the sandbox's simulated hosts.
+ */
 export function enterSandbox(folder: string, io: Io): SandboxIo {
   sealProcess(folder)
   const clock = createSkippingClock(createSteadyClock(), readState(folder, 'clock')?.aheadMs ?? 0)
@@ -49,7 +52,8 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   const tick: CommandCalls['tick'] = async aheadMs => {
     clock.setAheadMs(aheadMs)
     await nextTurn()
-    // A person's time to answer is not sped up.
+    // The sandbox normally skips its clock ahead whenever everything is waiting. Do not skip while the user is answering a
+    // prompt.
     if (open.questions > 0) return 'asking'
     const isUsingDisk = process.getActiveResourcesInfo().some(name => name.startsWith('FSReq'))
     return open.logins > 0 || isUsingDisk ? 'busy' : clock.nextWakeMs()
@@ -58,7 +62,7 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   let server: Promise<Server> | undefined
   const callServer: Call<ServerCalls> = (name, ...argument) => {
     server ??= connectToUpToDateServer(folder, tick).then(opened => {
-      // Wait until the effects of this command are on disk.
+      // Before this process exits, have the sandbox server save the simulated hosts' state to disk.
       process.once('beforeExit', () => void callServer('save'))
       return opened
     })
@@ -69,7 +73,9 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   }
 
   const addCommands = async (steps: readonly Step[]): Promise<void> => {
-    // Any custom step may read the answer to a request. A wait is left out, since a sandbox does not assume that it passes.
+    // The server simulates the user's commands in the steps that we send it. If the playbook makes HTTP requests, any
+    // user-defined step might read a response, so send those steps too. Omit `waitFor` steps, because the server would then
+    // assume that they pass.
     const hasRequests = steps.some(({ kind }) => kind === 'step.http')
     const mayReadAnswer = (step: Step): boolean =>
       hasRequests && isPlaybookAction(step) && step.kind !== 'step.waitFor'

@@ -2,7 +2,10 @@ import type { Io } from '../../adapters/terminal/io.ts'
 
 const LABEL = '[sandbox] simulated hosts; nothing real is reached'
 
-/** Says on every screen that it is the sandbox: first, at each question, in the pager, and again after long output. */
+/**
+ * Wraps `io` so that the user can always see that they are in a sandbox. A label is printed at startup, in every prompt, at the
+ * top of paged output, and again at exit if the output was long.
+ */
 export function withSandboxLabel(io: Io): Io {
   const printLabel = (): void => io.err(`${io.errStyle.yellow(LABEL)}\n`)
   let lines = 0
@@ -12,7 +15,8 @@ export function withSandboxLabel(io: Io): Io {
   }
   const { page = io.out, terminal } = io
   printLabel()
-  // Wrapped lines and the progress display are not counted, so half a screen is taken for a full one.
+  // Print the label again if it may have scrolled out of view. Our line count misses wrapped lines and the progress display, so
+  // do this once half a screen has been printed.
   process.once('exit', () => terminal && lines > terminal.stream.rows / 2 && printLabel())
   return {
     ...io,
