@@ -64,15 +64,24 @@ export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec
 
 const includesFile = ({ uses }: StepSpec): boolean => uses !== undefined
 
-/** Plans and logs call the step 'Restart' of the step file 'app' by the name 'app: Restart'. */
+/**
+ * Separates the parts of an included step's display name. If the step 'app' includes a file with a step 'Restart', plans and logs
+ * show that step as 'app: Restart'.
+ */
 export const FILE_NAME_SEPARATOR = ': '
 
-/** Puts the names of the enclosing `uses` steps before a step's own. */
+/**
+ * Returns a step's full name, such as 'app: Restart'. The name is prefixed with the names of the `uses` steps that include its
+ * file.
+ */
 export function qualifyName({ spec, groups }: Pick<StepEntry, 'spec' | 'groups'>): string {
   return [...groups.filter(includesFile), spec].map(({ name }) => name).join(FILE_NAME_SEPARATOR)
 }
 
-/** Finds the step, or the innermost group around it, that a flag means by its plain or its qualified name. */
+/**
+ * Returns the step itself, or the innermost enclosing group, whose name matches a name given on the command line. Both the plain
+ * name ('Restart') and the full name ('app: Restart') match.
+ */
 export function findStepOrGroupCalled(name: string, { spec, groups }: StepEntry): StepSpec | undefined {
   return [...groups, spec].findLast(
     (one, depth) => one.name === name || qualifyName({ spec: one, groups: groups.slice(0, depth) }) === name,
@@ -80,8 +89,8 @@ export function findStepOrGroupCalled(name: string, { spec, groups }: StepEntry)
 }
 
 /**
- * True if `name` refers to the step `candidate` or to a group around it. Only names in the file of `referrer` are in scope,
- * and the qualified names of the steps in the files that it uses.
+ * True if `name`, written in the step `referrer`, refers to the step `candidate` or to a group that contains it. A step can refer
+ * to steps in its own file by their plain names, and to steps in included files by names such as 'app: Restart'.
  */
 export function isNamedWithinScopeOf(
   candidate: StepEntry,
@@ -100,7 +109,7 @@ export function isNamedWithinScopeOf(
   return false
 }
 
-/** Returns the step or group on which the `onChange` of a step is written. */
+/** Returns the enclosing group from which a step inherits its `onChange`. If the step inherits none, returns the step itself. */
 export function findOwnerOfOnChange(entry: StepEntry): StepEntry {
   const depth = entry.groups.findLastIndex(({ onChange }) => onChange !== undefined)
   const group = entry.groups[depth]
@@ -113,7 +122,10 @@ export function listActions({ actions, whole = [] }: StepSpec) {
   return [...actions, ...whole]
 }
 
-/** Returns the `uses` step whose file has the facts with this prefix. */
+/**
+ * The `facts:` of an included file are stored under a name prefix. Given that prefix, returns the `uses` step that includes the
+ * file.
+ */
 export function findFileOfFact(
   specs: readonly StepSpec[],
   prefix: string | undefined,

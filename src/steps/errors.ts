@@ -40,7 +40,7 @@ export class UndecidedError extends Error {
   override readonly name = 'UndecidedError'
   /** The host query that would provide the missing value. Defaults to the query for the machine's details. */
   readonly missingQuery: FactRef | undefined
-  /** Advice, if the host has said why it cannot answer. */
+  /** Tells the user how to make the host's query succeed, for example by repairing a broken package source. */
   readonly help: string | undefined
   constructor(message: string, ask?: FactRef, help?: string) {
     super(message)

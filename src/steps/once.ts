@@ -4,7 +4,10 @@ import type { StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listStepEntries } from './entries.ts'
 
-/** Moves each step and group with `once`, and the output that it registers, to the first of its hosts that takes part in the run. */
+/**
+ * Assigns each step or group marked `once` to the first of its hosts that takes part in this run. Output that such a step saves
+ * with `register` is then read from that host.
+ */
 export function moveSingleSteps(topology: Topology, takesPart: (host: HostName) => boolean): Topology {
   const { steps = [], facts } = topology
   if (!listStepEntries(steps).some(({ spec }) => spec.onceAmong)) return topology

@@ -19,8 +19,10 @@ export function listTags({ spec, groups }: StepEntry): readonly string[] {
 }
 
 /**
- * Returns the selected steps. Unless they are skipped by a tag, two kinds of steps come along: the cleanup of a group with a
- * selected step, and, as Ansible's handlers do under `--tags`, the steps that follow a selected step by `onChange`.
+ * Returns the steps that the command-line flags select. Two kinds of steps are added automatically, unless `--skip-tags` excludes
+ * them:
+ * - the cleanup steps (`rescue`, `always`) of a group that contains a selected step
+ * - the steps whose `onChange` names a selected step, like Ansible's handlers under `--tags`
  */
 export function selectSteps(specs: readonly StepSpec[], selection: Selection = {}): ReadonlySet<StepSpec> {
   const { steps: names, startAt, tags: wanted = ['all'], skippedTags = [] } = selection

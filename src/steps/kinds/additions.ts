@@ -19,7 +19,10 @@ import { getMutableSimulatedHostState, readSimulatedHostState } from './simulate
 const SCRIPT_NAME = 'runbook-step-additions'
 const SCRIPT = embedScript('steps/kinds/additions.sh')
 
-/** `items` has one item on each line, each with an optional comment. */
+/**
+ * `name` is the user's name. `items` has one line per entry, either 'group NAME' or 'key BASE64', optionally followed by a
+ * comment.
+ */
 export type AdditionArgs = { readonly playbook: string; readonly name: string; readonly items: string }
 export type Addition = { readonly name: string; readonly item: string; readonly comment: string }
 
@@ -34,12 +37,12 @@ export function buildAdditionsOp(how: 'note' | 'revoke', args: AdditionArgs): Op
 
 const withoutComment = (line: string): string => line.split(' ', 2).join(' ')
 
-/** Returns the item of a line of authorized_keys, with the key's comment. */
+/** Converts a line of authorized_keys to the form 'key BASE64 COMMENT'. */
 export function formatKeyItem(line: string): string {
   return `key ${/ (AAAA[A-Za-z0-9+/=]+(?: .*)?)$/.exec(line.trim())?.[1] ?? ''}`
 }
 
-/** Lists the items that a `user` step wants. */
+/** Lists the group memberships and SSH keys that a `user` step gives to its user. */
 export function listWantedItems({ run }: Step): readonly Omit<Addition, 'comment'>[] {
   return run.flatMap(op => {
     const [, , , scriptName, , , name, items] = 'exec' in op ? op.exec.argv : []
@@ -99,7 +102,10 @@ export const droppedAdditionsFact: Fact<
   },
 }
 
-/** No login to a simulated host needs a key or a group. */
+/**
+ * Simulates the script that tracks which SSH keys and groups a playbook has added to a user. Logging in to a simulated host never
+ * depends on a key or group, so removing one cannot lock runbook out.
+ */
 export const simulateAdditions: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
   if (script?.name !== SCRIPT_NAME) return undefined

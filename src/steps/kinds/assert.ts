@@ -8,7 +8,10 @@ import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
 
 const FAIL_SCRIPT_NAME = 'runbook-step-assert'
 
-/** The condition is the step's goal, so its command runs only to fail with the message. */
+/**
+ * The `assert` step. Its condition serves as the check for whether the step is already done. So the step's command runs only when
+ * the condition is false, and all it does is fail with the message.
+ */
 export const assertKind: StepKind<AssertSpec> = {
   title: 'Check a condition',
   does: 'Fails with a message unless a condition holds. The next step waits until it has held on all hosts.',

@@ -22,9 +22,11 @@ export type AvailableUpgrades = {
   readonly withheld?: readonly string[]
   /** Sources that could not be read, and that the package manager went on without. */
   readonly skipped?: readonly string[]
-  /** True if further security fixes show only once the package manager has upgraded itself. */
+  /** True if the list may be incomplete, because zypper shows further security fixes only after it has upgraded itself. */
   readonly partial?: true
-  /** True if the sources are those of one fixed release, which gets no fixes. */
+  /**
+   * True if the host's repositories are locked to one OS release, as on Amazon Linux 2023, so that newer fixes are never offered.
+   */
   readonly locked?: true
   /** True if needrestart restarts services after an upgrade. */
   readonly restarts?: true
@@ -49,7 +51,7 @@ export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> 
   timeoutSeconds: LIST_UPGRADES_MINUTES * 60,
   probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),
   parse({ code, stdout, stderr }, _, masked = noMasking) {
-    // The script reads failing sources twice, so their errors repeat.
+    // The script queries a failing package repository twice, so remove the duplicate error lines.
     const errors = [...new Set(stderr.split('\n'))]
       .join('\n')
       .replaceAll(/^[WN]: .*/gm, '')

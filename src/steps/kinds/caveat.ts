@@ -5,14 +5,19 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { createEffectForecaster } from '../../plan/influence.ts'
 import type { Check, Step } from '../../plan/step.ts'
 
-/** A way in which a step would fail, stay without effect, or do more than it says. The plan reports it as a finding. */
+/**
+ * A problem that the plan reports about a step: the step would fail, would have no effect, or would have unexpected side effects.
+ */
 export type Caveat = Pick<Finding, 'code' | 'message'> & { readonly help: string; readonly isMinor?: boolean }
 
-/** The state of a step's host, and what the plan does there. */
+/**
+ * The information available for predicting a step's problems: the step, the results of the host queries, and the rest of the
+ * plan.
+ */
 export interface ForecastContext {
   readonly step: Step
   readonly facts: Facts
-  /** Lists the steps that may run on the host, in order. This forecasts the whole plan, so call it last. */
+  /** Lists the steps that may run on the host, in order. This has to evaluate the whole plan, so do cheaper checks first. */
   readonly listPendingSteps: () => readonly Step[]
 }
 

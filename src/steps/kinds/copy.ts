@@ -18,10 +18,13 @@ import type { HostContext, StepDraft, StepKind } from './stepKind.ts'
 const PLACE_SCRIPT_NAME = 'runbook-step-copy'
 const PLACE_SCRIPT = embedScript('steps/kinds/copyPlace.sh')
 
-/** A copy takes as long as its size needs, but fails if a host sends nothing for this long. */
+/** Inactivity timeout for file transfers. A transfer may take any amount of time, but fails if no data arrives for this long. */
 const SILENCE_SECONDS = 600
 
-/** Neither kind has a goal, because the source may not exist yet when the plan is made. */
+/**
+ * `copy` and `fetch` steps run on every apply. We cannot check in advance whether they are needed, because the source file may
+ * not exist yet when the plan is made.
+ */
 const RUNS_EVERY_TIME = {
   goal: [],
   opaque: true,

@@ -84,7 +84,10 @@ function escapePercent(command: string): string {
   return command.replaceAll(/\\.|%/g, match => (match === '%' ? String.raw`\%` : match))
 }
 
-/** Matches a line in which something may run after an error. Any other line is left as it is, since cron ignores exit codes. */
+/**
+ * Matches a cron command that could keep going after one of its parts fails, such as `a; b`. Only these commands are rewritten to
+ * stop at the first error. For other commands just the exit code would change, and cron ignores the exit code.
+ */
 export const MAY_GO_ON_AFTER_ERROR = /;|(?<!\|)\|(?!\|).*(?:&&|\|\|)/
 
 function withStopIfNeeded(command: string, read: HostContext['read'], keyPath: KeyPath): string {
@@ -140,7 +143,10 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
 
 const DAEMON_SCRIPT_NAME = 'runbook-step-cron'
 
-/** `cron.target` belongs to systemd-cron, which has no process. The list of processes finds a cron that systemd did not start. */
+/**
+ * Prints whether cron is running, stopped or missing. We check `cron.target` because systemd-cron has no daemon process. We also
+ * search the process list, to find a cron daemon that was not started by systemd.
+ */
 const DAEMON_SCRIPT = `for unit in cron crond cron.target; do
   if systemctl is-active --quiet $unit 2>/dev/null; then echo running; exit; fi
 done

@@ -2,16 +2,22 @@ import type { Check, Command } from '../../plan/step.ts'
 import { unwrapCommand } from '../../plan/wrapped.ts'
 
 /**
- * What a step does to a unit. `try-restart` leaves a stopped unit stopped, as a package's upgrade does. `disable` stops it
- * beyond the next reboot.
+ * What a step does to a systemd unit. `try-restart` restarts the unit only if it is running, which is what a package upgrade
+ * does. `disable` stops the unit and keeps it stopped after a reboot.
  */
 export type UnitEffect = 'start' | 'reload' | 'restart' | 'try-restart' | 'stop' | 'disable'
 
-/** A step's effect on a unit, on the units of a package (`*` for any package), or on the whole host. */
+/**
+ * A possible service interruption caused by a step. It affects a systemd unit, all units of a package (`*` means any package), or
+ * the whole host.
+ */
 export interface Disruption {
   readonly on: { readonly unit: string } | { readonly package: string } | 'host'
   readonly effect: UnitEffect
-  /** Passes if the step leaves this package alone, whatever it does to others. */
+  /**
+   * A check that passes if this package is already in the wanted state. The step then does not touch the package, so this
+   * interruption does not happen.
+   */
   readonly unless?: Check
 }
 
@@ -42,7 +48,10 @@ const LEADING_WORD =
 const HERE_DOCUMENT = /<<-?\s*["']?(\w+)["']?(.*)\n[^]*?\n\s*\1$/gm
 const COMMENT_SEPARATOR_OR_WORD = /#.*|[;&|()\n]|(?:"[^"]*"|'[^']*'|[^\s;&|()])+/g
 
-/** Lists the disruptions that can be seen in a command line. The content of scripts and the values of variables are not known. */
+/**
+ * Lists the service interruptions that a command visibly causes, as `systemctl restart nginx` does. This is a guess from the
+ * command's text: we cannot see inside script files, nor the values of variables.
+ */
 export function findDisruptionsInCommand({ argv }: Command): readonly Disruption[] {
   return listDisruptionsOfWords(unwrapCommand(argv).map(word => (typeof word === 'string' ? word : '$VALUE')))
 }
@@ -89,7 +98,10 @@ function listDisruptionsOfProgram(path: string, args: readonly string[]): readon
   return packages.map(name => disruptPackage(baseName(name), 'try-restart'))
 }
 
-/** A removal counts as a restart, because the plan does not know whether the packages that a command names are installed. */
+/**
+ * Lists the packages that a package manager command installs, upgrades or removes. The caller treats even a removal as a mere
+ * restart of the package's services, because the plan does not know whether the package is installed.
+ */
 function listChangedPackages(
   program: string,
   args: readonly string[],

@@ -1,4 +1,7 @@
-/** Without a checksum, only its URL tells which file a download is. So the host remembers the URL's digest. */
+/**
+ * If a download has no checksum, only its URL can tell whether the file on the host is the right one. So each host records a hash
+ * of the URL from which it downloaded each file.
+ */
 import { comparisonShellCheck } from './shellChecks.ts'
 import { exit } from '../../os/exit.ts'
 import {

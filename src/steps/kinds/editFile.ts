@@ -28,8 +28,9 @@ import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 
 /**
- * The arguments of a file edit. If they include the key `with`, the edit is a search and replace.
- * Otherwise it changes whole lines. A line with a secret or a late fact is under `value`, and its `text` is only for display.
+ * The arguments of a file edit. If they include the key `with`, the edit is a search and replace. Otherwise it changes whole
+ * lines. If a line contains a secret or a value known only at run time, the real line is in `value`, and `text` is just for
+ * display.
  */
 export type Edit = { readonly [name: string]: Json }
 
@@ -130,7 +131,7 @@ export function applyEdit(text: string, args: Json | undefined): string {
   return applyEditArguments(text, name, buildEditArguments(args))
 }
 
-/** Returns the lines of an edit that come from the playbook, with their section's heading and their markers. */
+/** Returns the text that a file edit inserts, including any section heading and the comment lines that mark a managed block. */
 export function getOwnTextOfEdit(args: Json | undefined): string {
   const replacement = getProperty(args, 'with')
   return typeof replacement === 'string' ? replacement : applyEdit('', args)

@@ -1,6 +1,9 @@
 import { embedScript } from '../../embed/script.ts'
 
-/** The options of an edit script, which follow its positional arguments as `--NAME=VALUE`. editStart.sh empties each. */
+/**
+ * The options of the shell scripts that edit files. They are passed after the positional arguments, as `--NAME=VALUE`. Each
+ * option must also be initialized to '' in editStart.sh.
+ */
 export const EDIT_OPTIONS = [
   'occurrence',
   'before',
@@ -14,7 +17,10 @@ export const EDIT_OPTIONS = [
 ] as const
 
 export const EDIT_LINES_SCRIPT = embedScript('steps/kinds/editLines.sh')
-/** Takes the text, which is the tenth argument, from the environment, where other users cannot see it. */
+/**
+ * A variant of the line editing script, for a line with a secret or a value known only at run time. It reads the line from an
+ * environment variable instead of its tenth argument, because other users on the host can see a process's arguments.
+ */
 export const EDIT_DEFERRED_LINE_SCRIPT = `text=$(printf %s "\${runbook_line:-}") n=0
 if [ -z "$text" ] || [ "$(printf %s "$text" | wc -l)" != 0 ]; then
   if [ "$1" = look ]; then echo other; exit; fi

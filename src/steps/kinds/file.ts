@@ -50,7 +50,8 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
     // Append a slash so that `stat` follows a symlink to the folder. Docker's data folder is often such a symlink.
     const pathFollowingSymlink = `${path}/`
     const expected = { kind: 'directory', ...expectedAttributes(target) }
-    // `mkdir` leaves an existing folder alone. With fewer than five digits, `install` would keep the setgid bit of the parent.
+    // If the step specifies no mode, use `mkdir`, which does not change an existing folder. Otherwise use `install`. Pad the mode
+    // to five digits, or else `install` would keep a setgid bit inherited from the parent folder.
     const argv = oldMode ? ['mkdir', '-p', '-m', mode, path] : ['install', '-d', '-m', `0${mode}`, path]
     return {
       goal: [{ fact: pathFact.name, host, args: { path: pathFollowingSymlink }, is: expected }],
@@ -133,7 +134,9 @@ function resolveSourceFile(
   return { ...spec, source }
 }
 
-/** Builds a step that writes a text file. Without `mode`, a text with a secret is closed to other users. */
+/**
+ * Builds a step that writes a text file. If the content has a secret and no `mode` is given, only the owner can read the file.
+ */
 export function draftWriteStep(
   content: Value,
   spec: FileTargetSpec & Pick<FileSpec, 'validate' | 'isExecutable'>,

@@ -17,7 +17,7 @@ const SET_SCRIPT_NAME = 'runbook-step-firewall-set'
 export type FirewallState = {
   readonly backend: string
   readonly active: boolean
-  /** True if the step's rule exists, even if only live or only saved. */
+  /** True if the step's rule exists in the running firewall, in the saved configuration, or in both. */
   readonly rule: boolean
   /**
    * True if the rule is live and saved, or another rule for the same port, such as a rate limit, opens it. Also true if the host
@@ -113,7 +113,8 @@ function requireSafeEnable(
       "'enable' needs 'state: open' and ufw or firewalld",
       "delete 'enable'; a 'service' step starts nftables with the host's own rules",
     )
-  // While firewalld is off, nothing tells in which zone SSH will arrive.
+  // Do not let one step both enable the firewall and name a zone. While firewalld is off, we cannot tell which zone SSH
+  // connections will fall into, so we cannot check that SSH stays open.
   if (spec.zone !== undefined)
     throw invalidKeys(
       keyPath,

@@ -27,7 +27,7 @@ const SCRIPT = embedScript('steps/kinds/http.sh', {
   MAX_SHOWN: String(MAX_SHOWN_CHARS),
 })
 
-/** The script outlives curl's time limit by this much, so that it can say whether the request was sent. */
+/** Extra time that the script gets beyond curl's timeout, so that it can still report whether the request was sent. */
 const GRACE_SECONDS = 10
 
 /** The methods that RFC 9110, section 9.2, calls safe and idempotent. */
@@ -91,7 +91,10 @@ function buildCurlCommand(request: HttpRequest, { insecure, register, timeoutSec
   }
 }
 
-/** A reviewer must see which secret goes to which server. */
+/**
+ * Describes an HTTP request for the plan, including its headers and body, so that reviewers can see which secret is sent to which
+ * server.
+ */
 function describeRequest(request: HttpRequest, { from, insecure }: HttpSpec): readonly string[] {
   const sender = from === 'controller' ? 'the controller' : 'the host'
   return [

@@ -26,7 +26,7 @@ export function readRequest(spec: HttpSpec, read: ValueReader, keyPath: KeyPath)
 
 function readUrl({ url, from }: HttpSpec, read: ValueReader, path: KeyPath): Value {
   const value = read.value(url, path)
-  /** The URL so far, with a stand-in for each part that the plan does not know. */
+  /** The part of the URL that we have processed so far, with dummy text in place of values that are unknown during planning. */
   let sample = ''
   for (const piece of splitExpressions(url, path)) {
     if (typeof piece === 'string') {
@@ -85,7 +85,10 @@ function readBody({ json, body, method }: HttpSpec, read: ValueReader, keyPath: 
   return parts.every(part => typeof part === 'string') ? parts.join('') : { join: mergeTexts(parts) }
 }
 
-/** Serializes data. With `read`, its texts may have expressions; what those return is never evaluated again. */
+/**
+ * Serializes data as JSON, in pieces. If `read` is given, `${{ … }}` expressions in strings are evaluated. Their results are
+ * treated as plain data, so they are not evaluated a second time.
+ */
 function listJsonParts(data: Data, path: KeyPath, read?: ValueReader): readonly Value[] {
   if (typeof data === 'string' && read) {
     if (isSingleExpression(data, path)) return listJsonParts(read.plain(data, path), path)

@@ -78,12 +78,16 @@ export function draftStep(spec: ActionSpec, context: HostContext, keyPath: KeyPa
   const draft = kind.draft(spec, context, keyPath)
   const touches = kind.touches(draft)
   if (deletesData(spec)) requireStartTimeToTheSecond(draft, keyPath)
-  // A command's `creates` names a path too, but nothing says that the command writes it.
+  // Steps that write a systemd unit file get a `daemon-reload` appended. Command steps are exempt: their `creates` key may name a
+  // unit file, but that does not prove that the command writes the file.
   const complete = spec.kind === 'command' ? draft : withUnitReload(draft)
   return touches === undefined ? complete : { ...complete, touches }
 }
 
-/** The plan cannot look for a path with the start time in it. Only with seconds is it certain that no earlier run has made it. */
+/**
+ * A step may delete a path that contains the run's start time. That time is unknown during planning, so we cannot check whether
+ * the path exists. Throws unless the time format includes seconds, because otherwise an earlier run may have created that path.
+ */
 function requireStartTimeToTheSecond({ goal }: StepDraft, keyPath: KeyPath): void {
   if (listStartTimeFormats(JSON.stringify(goal)).every(format => format.includes('ss'))) return
   const message =

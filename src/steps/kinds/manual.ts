@@ -6,7 +6,10 @@ import { readMessage } from '../language/reader.ts'
 import { buildQuestion, TIME_FOR_AN_ANSWER } from './pause.ts'
 import type { StepKind } from './stepKind.ts'
 
-/** The answer reaches later steps as the registered output of a command that only copies its standard input. */
+/**
+ * The `manual` step. To make the person's answer available to later steps, we pipe it through `cat` on the host, and store the
+ * output in the same way as the output of any command with `register`.
+ */
 export const manualKind: StepKind<ManualSpec> = {
   title: 'Have a person do something',
   does: 'Tells a person what to do, in every run, and records who did it and the evidence under `expect`. Without a terminal, the run waits with exit code 19, and `runbook resume --answer yes --evidence NAME=VALUE` continues it.',

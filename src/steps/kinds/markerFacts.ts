@@ -33,7 +33,10 @@ function parseRunIdsByName({ code, stdout }: Exit): { readonly [name: string]: s
     : Object.fromEntries(markers.map(([name = '', runId = '']) => [name, runId]))
 }
 
-/** Matches the name of a handler's folder, STEP@HOST. It may go back to its host, as the folder to delete. */
+/**
+ * Matches the name (STEP@HOST) of the folder that marks an `onChange` step as pending. We validate the names that a host reports,
+ * because we may later send such a name back to the host as a folder to delete.
+ */
 const HANDLER_FOLDER = /^[\w.-]*@\w[\w.-]*(\+boot)?$/
 
 /** Lists the steps that have triggered one `onChange` handler, each with the id of the run in which it did so. */

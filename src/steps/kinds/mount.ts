@@ -36,7 +36,7 @@ export const mountFact: Fact = {
       boot: boot === undefined ? null : { ...boot, type: normalizeFsType(boot.type) },
     }
   },
-  // The options in /etc/fstab may have a password.
+  // Keep an unexpected /etc/fstab entry out of saved plans, because its mount options may contain a password.
   conceal(answer, expected) {
     const boot = getProperty(answer, 'boot') ?? null
     const isExpected = expected.some(

@@ -9,8 +9,9 @@ import type { HostContext, StepDraft } from './stepKind.ts'
 import { RELOAD_CHANGED_UNIT } from './unitFiles.ts'
 
 /**
- * systemctl waits for the end of a unit only if its type is `oneshot`. One with RemainAfterExit stays active, and only a
- * restart runs it again. A start joins a run that a timer has begun, where a restart would kill it [systemd.service(5)].
+ * Runs a systemd unit to completion. systemctl waits for a unit to finish only if its type is `oneshot`, so other types are
+ * rejected. A unit with RemainAfterExit stays active after finishing, and needs `restart` to run again. Otherwise we use `start`:
+ * if a timer has already started the unit, `start` waits for that run, whereas `restart` would kill it [systemd.service(5)].
  */
 const ONE_SHOT_SCRIPT = `${START_UNIT}
 ${RELOAD_CHANGED_UNIT}
@@ -22,7 +23,10 @@ verb=$1; ! systemctl is-active --quiet "$2" || verb=restart
 start_unit $verb "$2"`
 const ONE_SHOT_SCRIPT_NAME = 'runbook-step-one-shot'
 
-/** A one-shot unit is a command that systemd runs, so it is repeated, resumed and triggered as commands are. */
+/**
+ * Builds a step that runs a systemd `oneshot` unit. We build it as a `command` step, so that it follows the same rules for
+ * repeating, resuming and `onChange`.
+ */
 export function draftOneShotStep(
   name: string,
   timeoutSeconds: number,

@@ -96,7 +96,10 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
   }
 }
 
-/** Without a key, apt still checks a source by the keys of the system. dnf and zypper would check nothing. */
+/**
+ * Reports a package repository whose signatures would not be checked. This happens with dnf and zypper if the step has no key.
+ * apt is not affected, because it falls back on the system's trusted keys.
+ */
 function checkSourceIsSigned({ unsigned }: PackageSourceSpec, { step }: ForecastContext): readonly Caveat[] {
   const checksNothing = step.run.some(
     op =>

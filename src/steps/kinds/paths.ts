@@ -99,7 +99,10 @@ function parseStatOutput(result: Exit): StatOutput | undefined {
 
 export type GoalAndOps = Pick<Change, 'goal' | 'run'>
 
-/** `oldMode` is set if the step names no mode. `mode` is then that of a new file. */
+/**
+ * A file's path and permissions. If the step specifies no mode, `mode` applies only to a newly created file, and `oldMode` says
+ * what happens to the mode of an existing file.
+ */
 export type FileTarget = FileTargetSpec & FileMode
 
 export interface FileTargetSpec {

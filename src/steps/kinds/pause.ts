@@ -10,7 +10,10 @@ import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import type { Question } from '../../plan/questions.ts'
 import type { Json, Value } from '../../plan/step.ts'
 
-/** With `remember`, a yes is stored on the host as STEP@PLAYBOOK, so that a second run does not ask again. */
+/**
+ * If a `pause` step has `remember`, the user's confirmation is stored in this folder on the host, in a file named STEP@PLAYBOOK,
+ * so that later runs do not ask again.
+ */
 const ANSWERS_FOLDER = '/var/lib/runbook/answers'
 
 const ANSWER_SCRIPT = `question=$(cat)
@@ -34,7 +37,10 @@ const answerFact: Fact = {
   },
 }
 
-/** A question that is not opaque and has no goal is asked only before a change: see `withoutNeedlessQuestions`. */
+/**
+ * Builds a `pause` step, which waits for some time or asks for confirmation. By default, `withoutNeedlessQuestions` later drops
+ * the prompt if the plan has nothing to change. Setting `opaque` or a `goal` here prevents that.
+ */
 function draftPauseStep(spec: PauseSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { playbookName, host, slug, read } = context
   if (spec.seconds !== undefined) return draftTimedPause(spec, context, keyPath)

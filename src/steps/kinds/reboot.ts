@@ -68,7 +68,8 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostC
   return {
     goal: [
       ...(hasOnChange ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]),
-      // A host that is still booting needs no reboot. After one, the wait for `isUp` proves the step.
+      // `isUp` is deliberately not checked here, because a host that is still booting would then appear to need a reboot. After a
+      // real reboot, the step's own wait for `isUp` confirms that the host is back.
       markerAbsentCheck(host, marker),
     ],
     // If the host is already booting or shutting down, wait for that to finish first.

@@ -9,7 +9,7 @@ const PUBLISHED = 'published='
 
 export type RemainingRulesArgs = {
   readonly backend: string
-  /** The ports whose rules for the source `from` count as deleted. */
+  /** Evaluate the firewall as if its rules for these ports and the source address `from` had already been deleted. */
   readonly without: readonly string[]
   readonly from: string
   readonly needed: readonly string[]

@@ -1,4 +1,7 @@
-/** Steps replace a file by renaming a new one. This file forecasts who then loses sight of it: other users, and containers that mount it. */
+/**
+ * Steps replace a file by renaming a new file over it. This module warns about who would lose access as a result: containers that
+ * bind-mount the old file, and other users if the new file's mode is stricter.
+ */
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { type InstantSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'

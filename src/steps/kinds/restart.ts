@@ -51,7 +51,10 @@ export function draftRestartStep(
   }
 }
 
-/** Builds the restart or reload of a procedure, which happens in every run. */
+/**
+ * Builds a step that restarts or reloads a systemd unit unconditionally. Used in playbooks that are one-off tasks
+ * (`procedure: true`).
+ */
 export function draftPlainRestartStep(
   name: string,
   state: keyof typeof RESTART_VERBS,

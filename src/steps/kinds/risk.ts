@@ -50,13 +50,19 @@ export function explainRiskOfUnseenDeletion({ spec, path }: StepEntry): readonly
   return [createFinding('RB0971', path, message, "write 'risk: none' if they are disposable")]
 }
 
-/** True for `xargs rm`, unless a `find` with an absolute path leads straight into it. That path is rated instead. */
+/**
+ * True if the command deletes files with `xargs rm`, so that we cannot see which files. The exception is
+ * `find /some/path | xargs rm`, whose risk is judged by the path given to `find`.
+ */
 function deletesUnseenFiles(line: string): boolean {
   const commands = listShellCommands(line)
   return commands.some((command, i) => isXargsRm(command) && !commands[i - 1]?.startsWith('find /'))
 }
 
-/** True if a loop over a runtime value deletes a path that its item may begin. */
+/**
+ * True if a command may delete a path that starts with the current `forEach` item, in a loop whose items are unknown until run
+ * time.
+ */
 function deletesItem(line: string, { run }: StepDraft): boolean {
   const mayBeItem = (path: string): boolean => /^["']?\$/.test(path)
   return (
@@ -82,7 +88,10 @@ const toLine = (words: Command['argv']): string => unwrapCommand(words).map(toTe
 
 const getWrittenCommandText = ({ argv = [], shell }: CommandSpec): string => shell ?? toLine([argv].flat())
 
-/** Returns the command as it is written, which is all that is known of an undecided step, and as the plan shows it. */
+/**
+ * Returns two forms of a command: as written in the playbook, and with its expressions evaluated. We need the written form
+ * because the expressions cannot always be evaluated before the host has been queried.
+ */
 function listCommandTexts(action: CommandSpec, { run: [op] }: StepDraft): readonly string[] {
   const planned = op && 'exec' in op ? stripHandlerBookkeeping(op.exec) : undefined
   return [getWrittenCommandText(action), toLine(planned?.argv ?? [])]

@@ -39,7 +39,9 @@ fi
 exec systemctl "$1" "$unit"`
 const SET_BOOT_SCRIPT_NAME = 'runbook-step-service-boot'
 
-/** True for the op that enables or disables a unit. It neither starts nor stops the unit. */
+/**
+ * True if the operation is the script that runs `systemctl enable` or `disable`. That script neither starts nor stops the unit.
+ */
 export function isBootSetting(op: Op): boolean {
   return 'exec' in op && op.exec.argv.includes(SET_BOOT_SCRIPT_NAME)
 }
@@ -98,7 +100,10 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
   }
 }
 
-/** Returns whether a unit starts at boot if its step does not say, or undefined to leave that as it is. */
+/**
+ * Decides whether to enable a unit at boot when the step does not specify it. Returns undefined to leave the host's setting
+ * unchanged.
+ */
 function chooseBootSetting(
   name: string,
   state: ServiceSpec['state'],

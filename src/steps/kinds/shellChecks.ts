@@ -78,7 +78,9 @@ function buildShellCheck(holds: string, known: readonly string[], isStatOnly: bo
   return { holds, known, ...(isStatOnly && { quick: true as const }) }
 }
 
-/** For a script that prints `same`, `other` or `none`. */
+/**
+ * Returns the glob patterns with which a host's shell can evaluate the result of a script that prints `same`, `other` or `none`.
+ */
 export function comparisonShellCheck(_args: Json | undefined, expected: Json): ShellCheck | undefined {
   return expected === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined
 }
@@ -105,7 +107,10 @@ export function linkShellCheck(_args: Json | undefined, expected: Json): ShellCh
   return joinShellCheck(['0|symbolic link\n', escapeGlob(target), '|'], ['0|symbolic link\n*|', ABSENT])
 }
 
-/** The kernel separates the parts of a value with tabs, so only a single word is matched. */
+/**
+ * Returns glob patterns that match the expected value of a kernel parameter. Supports only single-word values, because the kernel
+ * prints longer values with tabs between the words.
+ */
 export function sysctlShellCheck(_args: Json | undefined, expected: Json): ShellCheck | undefined {
   const value = pickExpected(expected, 'value')?.value
   return typeof value === 'string' && /^[\w.-]+$/.test(value)
@@ -122,7 +127,10 @@ export function groupShellCheck(_args: Json | undefined, expected: Json): ShellC
 
 const NO_SUCH_USER = '0|none|*'
 
-/** Matches a line of passwd and the user's groups. Groups that the host lists in another order are left to runbook. */
+/**
+ * Returns glob patterns that match a user's passwd entry and groups. If the host lists the groups in a different order, no
+ * pattern matches, and runbook falls back on parsing the output itself.
+ */
 export function userShellCheck(_args: Json | undefined, expected: Json): ShellCheck | undefined {
   const wanted = pickExpected(expected, 'uid', 'home', 'shell', 'groups')
   if (wanted === undefined) return undefined
@@ -152,7 +160,10 @@ export function accountShellCheck(_args: Json | undefined, expected: Json): Shel
   return joinShellCheck(parts, [NO_SUCH_USER])
 }
 
-/** Longer output gets no pattern, since the host may truncate it. runbook then compares the output itself. */
+/**
+ * A command's output is compared with the expected text on the host, but only up to this length, because the host may truncate
+ * longer output. For a longer text, runbook does the comparison itself.
+ */
 const MAX_CHARS_THAT_HOST_CAN_COMPARE = 1_000
 const ANY_OTHER_RESULT_FAILS = ['[0-9]*|*']
 const passOnlyIf = (resultGlob: string): ShellCheck => ({ holds: resultGlob, known: ANY_OTHER_RESULT_FAILS })

@@ -6,7 +6,7 @@ const SYSTEM_FOLDER = /^(?:\/usr)?\/s?bin\//
 const WRAPPERS = [
   /^(?:then|else|do|exec|nohup|\w+=\S*) /,
   /^(?:sudo|doas)(?: (?:-[AbEHiknPSs]*[CDghpRrTtUu]|--(?:user|group|chdir|host|prompt|role|type)) \S+| -\S+)* /,
-  // With `-u`, a later `-c` belongs to the program.
+  // In `runuser -u USER PROGRAM -c …`, the `-c` is an option of PROGRAM, so try this pattern before the one for `runuser -c`.
   /^runuser(?=(?: -\S+| [^- ]\S*(?= -))*? (?:-[mp]*u|--user))(?: (?:-[mp]*[ugGw]|--(?:user|group|supp-group)) \S+| -\S+)* /,
   /^(?:su|runuser)(?: \S+)*? (?:-[flmpP]*c |--(?:session-)?command[= ])/,
   /^(?:ba|da)?sh(?: -\w*o \w+| -\S+)*? -[a-z]*c /,
@@ -14,7 +14,7 @@ const WRAPPERS = [
   /^timeout(?: -[ks] \S+| -\S+)* \S+ /,
 ]
 
-/** Returns a command from the name of the program that does the work. */
+/** Strips wrappers from the start of a command. For example, `sudo timeout 5 rm x` becomes `rm x`. */
 export function withoutWrappers(command: string): string {
   const bare = command.replace(SYSTEM_FOLDER, '')
   const wrapper = WRAPPERS.find(pattern => pattern.test(bare))

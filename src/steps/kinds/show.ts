@@ -2,7 +2,10 @@ import type { ShowSpec } from '../../playbook/steps.ts'
 import { readMessage } from '../language/reader.ts'
 import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
 
-/** The text is a command's output, so it is masked and journaled like any other. */
+/**
+ * The `show` step. It prints its text by running `cat` on the host, so that the text is masked and logged like any command's
+ * output.
+ */
 export const showKind: StepKind<ShowSpec> = {
   title: 'Show a text',
   does: 'Prints a text for each host, in every run. It may contain facts and registered outputs, but no secret.',

@@ -35,7 +35,7 @@ export interface SimulatedStepState {
       readonly owners?: { readonly [path: string]: string }
       readonly firewall?: { readonly [rule: string]: boolean }
       readonly createdGroup?: string
-      /** The state that a product's step has saved. */
+      /** State that a built-in step has saved for its rollback, such as the previous specs of a stack's services. */
       readonly text?: string
       readonly run?: string
       readonly unfinished?: true

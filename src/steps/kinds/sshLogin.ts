@@ -44,13 +44,19 @@ export const loginFact: Fact<LoginRules> = {
 export const simulateLoginRules: InstantSimulator = line =>
   parseScriptCall(line)?.name === LOGIN_SCRIPT_NAME ? exit(0, 'usepam yes\n') : undefined
 
-/** False only if a list of sshd certainly has none of the names. An entry may be a pattern, or `USER@HOST`. */
+/**
+ * True if sshd's `AllowUsers` or `AllowGroups` list might allow any of the names. An entry with a wildcard is assumed to match,
+ * and the host part of `USER@HOST` is ignored.
+ */
 function mayAllow(list: readonly string[], names: readonly string[]): boolean {
   const entries = list.map(entry => entry.replace(/@.*/, ''))
   return entries.length === 0 || entries.some(entry => /[*?]/.test(entry) || names.includes(entry))
 }
 
-/** Does not warn if a step changes sshd's settings, since that may let the user in. */
+/**
+ * Warns if a step gives SSH keys to a user whom sshd's configuration would not let in. We skip the warning if the plan also
+ * changes sshd's configuration, because that change may fix the problem.
+ */
 export function warnIfSshdWillRefuseUser(spec: UserSpec, context: ForecastContext): readonly Caveat[] {
   const { step, facts, listPendingSteps } = context
   const rules = lookUpAnswer(factQuery(loginFact, step.host), facts)

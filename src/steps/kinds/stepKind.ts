@@ -27,7 +27,10 @@ export interface HostContext {
   readonly createdPaths?: readonly CreatedPath[] | undefined
 }
 
-/** The part of a step that depends on its kind: goal, operations, duration and risk. */
+/**
+ * The parts of a planned step that depend on its kind, such as `file` or `service`: the checks that tell whether it is done, the
+ * operations to run, and its duration and risk.
+ */
 export interface StepDraft extends Change {
   readonly takes: Step['takes']
   readonly notes?: readonly string[]
@@ -36,7 +39,10 @@ export interface StepDraft extends Change {
   readonly risk?: Risk
   readonly undo?: Change
   readonly touches?: Touches
-  /** What the step does to units and packages, in order. The plan joins this with what the products live on. */
+  /**
+   * The step's effects on systemd units and packages, in order. The planner uses them to tell whether the step interrupts
+   * software that runbook manages, such as Docker.
+   */
   readonly disruptions?: readonly Disruption[]
   /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
   readonly opaque?: true
@@ -54,9 +60,9 @@ export interface StepKind<Spec> extends Pick<KindDoc, 'title' | 'does' | 'care'>
   touches(draft: StepDraft): Touches | undefined
   /** True if the step deletes data that nothing restores. Such a step is irreversible. */
   deletesData?(spec: Spec): boolean
-  /** Forecasts how the step would fail on its host, stay without effect, or do more than it says. */
+  /** Predicts problems with the step on its host: that it would fail, have no effect, or have unexpected side effects. */
   forecast?(spec: Spec, context: ForecastContext): readonly Caveat[]
-  /** A query without arguments that `forecast` needs, besides the step's checks. */
+  /** An additional host query, without arguments, whose result the `forecast` method needs to predict problems. */
   readonly warningFact?: Fact
   readonly simulate?: Simulator
 }

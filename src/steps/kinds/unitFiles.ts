@@ -5,7 +5,10 @@ import type { Change } from '../../plan/step.ts'
 import type { Simulator } from '../../simulator/simulation.ts'
 import { listCheckedValues, type StepDraft } from './stepKind.ts'
 
-/** Reloads the unit files if that of the unit $2 has changed [org.freedesktop.systemd1(5), NeedDaemonReload]. */
+/**
+ * Shell snippet that runs `systemctl daemon-reload` if the unit file of the unit in $2 has changed on disk
+ * [org.freedesktop.systemd1(5), NeedDaemonReload].
+ */
 export const RELOAD_CHANGED_UNIT =
   'case $(systemctl show --property=NeedDaemonReload "$2") in *=yes) systemctl daemon-reload || exit ;; esac'
 
@@ -17,7 +20,10 @@ const UNIT_FILE =
 const RELOAD_SCRIPT = '[ ! -d /run/systemd/system ] || systemctl daemon-reload'
 const RELOAD_SCRIPT_NAME = 'runbook-step-reload-units'
 
-/** Makes a step that changes a unit file, and its undo, end with a reload. That restarts no unit. */
+/**
+ * If a step changes a systemd unit file, appends `systemctl daemon-reload` to the step and to its rollback. This restarts no
+ * unit.
+ */
 export function withUnitReload(draft: StepDraft): StepDraft {
   if (!listCheckedValues(draft, 'path').some(path => UNIT_FILE.test(path))) return draft
   const addReload = <T extends Change>(change: T): T => ({

@@ -77,7 +77,7 @@ function readUpgrades(host: HostName, facts: Facts): AvailableUpgrades {
 const isInScope = ({ upgrade }: PackageSpec, { security }: AvailableUpgrade): boolean =>
   upgrade === 'all' || security
 
-/** @param name may end in an architecture, as in `libc6:i386` or `bash.x86_64` */
+/** True if the package is in `names`, with or without an architecture suffix such as in `libc6:i386` or `bash.x86_64`. */
 function isNamed(name: string, names: readonly string[]): boolean {
   const withoutArchitecture = name.replace(/[:.][a-z0-9_]+$/, '')
   return names.includes(withoutArchitecture) || names.includes(name)

@@ -107,7 +107,7 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
   const groupItems = groups.map(one => `group ${one}`)
   const keyItems = read.list(spec.authorizedKeys ?? [], [...keyPath, 'authorizedKeys']).map(formatKeyItem)
   const record = draftRecordOfAdditions(name, groupItems, keyItems, context)
-  // Keys are noted after `usermod`, which may change the home folder.
+  // Record the added SSH keys only after `usermod`, because it may change the home folder that contains authorized_keys.
   const run: readonly Op[] = [
     ...record.noteGroups,
     scriptOp(ADD_USER_SCRIPT, 'runbook-step-user-add', [name, ...create], 60),
@@ -133,7 +133,11 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
   return { goal, run, withinSeconds: 5, takes }
 }
 
-/** A procedure is a single piece of work, and no description of the user. What it adds therefore stays. */
+/**
+ * Builds the operations that record on the host which groups and SSH keys this playbook gave to a user, so that they can be
+ * removed later. A one-off task (`procedure: true`) records nothing: it does not describe the user's desired state, so its
+ * additions stay.
+ */
 function draftRecordOfAdditions(
   name: string,
   groups: readonly string[],

@@ -8,7 +8,9 @@ import { createOutputAsCodeError, listTextsThatAddCode } from './hostValuesInScr
 import { listInterpretedWords } from './interpretedWords.ts'
 import type { ValueReader } from './reader.ts'
 
-/** Stands for a computed action whose value is not known yet. Its step never runs. */
+/**
+ * Returns a dummy action for a step whose action is a `${{ … }}` expression that cannot be evaluated yet. Such a step never runs.
+ */
 export function buildStandInAction({ whole = [] }: StepSpec): ActionSpec {
   return { kind: 'pause', message: whole[0]?.keys ?? '', always: true }
 }

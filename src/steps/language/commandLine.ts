@@ -24,7 +24,10 @@ export function buildCommand(
   return { argv: asUser(argv, user), ...(Object.keys(env).length > 0 && { env }) }
 }
 
-/** Builds the argv of a goal, a fact or a wait. Its script has the shell's usual meaning, since a failure is an answer there. */
+/**
+ * Builds the argv of a command that only checks or queries something. Unlike scripts that make changes, its script does not stop
+ * at the first error, because a failing command is a legitimate result here.
+ */
 export function buildReadOnlyArgv(
   line: CommandLine,
   { read }: Context,

@@ -22,13 +22,15 @@ export class DeferredValue implements Deferred {
     this.reference = reference
     this.value = value
   }
-  /** Keeps the value from becoming the key of a map. */
+  /** Throws to prevent implicit conversion to a string, as would happen if an expression used this value as a map key. */
   toString(): never {
     throw new Error(`'${this.reference}' is not known when the plan is made`)
   }
 }
 
-/** True for a secret, as opposed to a known value or a late fact. */
+/**
+ * True if the value stands for a secret. False for ordinary values, and for non-secret values that are known only at run time.
+ */
 export function isDeferredSecret(value: unknown): value is DeferredValue {
   return value instanceof DeferredValue && !isKnownOnlyAtRunTime(value.value)
 }
@@ -62,7 +64,10 @@ export function isDeferred(value: Data): value is Deferred {
 
 const isReadDuringRun = (query: FactRef): boolean => query.fact === LATER_FACT
 
-/** True if the value depends on a playbook fact that is read only during the run, and contains no secret. */
+/**
+ * True if the value uses an entry of the playbook's `facts:` that cannot be read until the run. False if it also contains a
+ * secret.
+ */
 export function isKnownOnlyAtRunTime(value: Value): boolean {
   if (typeof value === 'string') return false
   if ('fact' in value && typeof value.default === 'object') return isKnownOnlyAtRunTime(value.default)

@@ -5,7 +5,10 @@ import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, Defe
 import { StepError, LateValueError } from '../errors.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 
-/** Stands among the names of variables or facts if the expression may read any of them. */
+/**
+ * A wildcard in a list of the variable or fact names that an expression reads. The expression may then read any of them, as
+ * `vars[name]` does.
+ */
 export const ANY_NAME = ''
 
 /** The names that an expression reads: variables, entries of `facts:` and top-level identifiers such as 'machine'. */
@@ -42,10 +45,13 @@ export function hasRuntimeValue(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.values(value).some(hasRuntimeValue)
 }
 
-/** Stands for a secret among the inputs of a condition, where it stays unknown. */
+/** Replaces a secret in the serialized inputs of a run-time condition, when the secret's value must not be read. */
 export const MASKED_SECRET = '(a secret that no condition reads)'
 
-/** Holds the entries of a map that would look like a reference, such as a host's JSON with the key `secret`. */
+/**
+ * A plain map can look like one of our serialized references, for example if JSON from a host has a key named `secret`. To escape
+ * such a map, we store its entries under this key.
+ */
 export const PLAIN_MAP = '(entries)'
 
 /**
@@ -107,7 +113,7 @@ export function snapshotInputs(
 function serializeConditionInput(value: Data, masksSecrets: boolean): Json {
   if (isDeferred(value)) {
     const { value: factOrSecret } = value
-    // The whole entry of `facts:` is passed, as JSON, so that a number or a list does not turn into a string.
+    // Pass the fact's entire value as JSON, and select the member later. Otherwise a number or a list would arrive as a string.
     if (typeof factOrSecret === 'object' && 'fact' in factOrSecret && isKnownOnlyAtRunTime(factOrSecret)) {
       const [_section, _name, ...memberPath] = factOrSecret.pick.split('.')
       return { fact: { ...factOrSecret.fact }, pick: 'json', ...(memberPath.length > 0 && { memberPath }) }

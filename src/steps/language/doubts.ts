@@ -1,9 +1,15 @@
-/** Collects the expressions and templates whose result is likely to be wrong. Planning goes on, since a playbook may accept that. */
+/**
+ * Describes an expression or template whose result is probably not what its author intended. We collect these instead of
+ * throwing, because the playbook can choose to accept the problem.
+ */
 
 export interface Doubt {
-  /** A secret that is not read counts as different from every text. A word such as `no` counts as true. */
+  /**
+   * - `comparedSecret`: a secret was compared with a string. The secret is not read yet, so the two always count as different.
+   * - `wordAsBoolean`: a string such as `no` was used as a boolean, where it counts as true.
+   */
   readonly about: 'comparedSecret' | 'wordAsBoolean'
-  /** The expression, or the file of the template. */
+  /** The source text of the expression, or the path of the template file. */
   readonly source: string
 }
 
@@ -13,7 +19,7 @@ export function noteDoubt(about: Doubt['about'], source: string): void {
   noted?.set(`${about} ${source}`, { about, source })
 }
 
-/** Runs `compute`, and returns its result with the doubts that have been noted meanwhile. */
+/** Runs `compute`. Returns its result, along with the likely mistakes (see `Doubt`) in the expressions that it evaluated. */
 export function watchDoubts<T>(compute: () => T): { result: T; doubts: readonly Doubt[] } {
   const outer = noted
   const doubts = (noted = new Map<string, Doubt>())
@@ -24,12 +30,17 @@ export function watchDoubts<T>(compute: () => T): { result: T; doubts: readonly 
   }
 }
 
-/** Notes a word that YAML 1.1 reads as false, where a truth value is asked for. */
+/**
+ * Records a problem if a string such as `no` or `off` is used as a condition. YAML 1.1 reads these words as false, but here they
+ * are non-empty strings and count as true.
+ */
 export function noteIfTakenForTrue(value: unknown, source: string): void {
   if (typeof value === 'string' && /^(?:no|off|false)$/i.test(value)) noteDoubt('wordAsBoolean', source)
 }
 
-/** Notes a comparison such as `"yes" == true`, which is false. */
+/**
+ * Records a problem for a comparison such as `"yes" == true`. It evaluates to false, which the author probably did not expect.
+ */
 export function noteIfWordMeetsBoolean(left: unknown, right: unknown, source: string): void {
   const [word, other] = typeof left === 'string' ? [left, right] : [right, left]
   if (typeof word === 'string' && typeof other === 'boolean' && /^(?:yes|no|on|off)$/i.test(word))

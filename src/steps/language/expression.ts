@@ -175,7 +175,10 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
   }
 }
 
-/** False also if other variables decide the condition, as in `vars.enabled && vars.given.port == 80`. */
+/**
+ * True if an expression needs a value that is nested inside a variable and is unknown until run time. We find out by evaluating
+ * the expression, so short-circuiting applies: `vars.enabled && vars.given.port == 80` needs no port while `enabled` is false.
+ */
 function needsNestedRuntimeValue(
   source: string,
   { run, varNames, factNames }: ParsedExpression,

@@ -9,14 +9,17 @@ import type { Scope } from './scope.ts'
 interface FailedInput {
   readonly name: string
   readonly error: Error
-  /** False if the failure only counts once evaluation reaches the input. */
+  /**
+   * If true, the error is thrown before the expression is evaluated. If false, it is thrown only if evaluation reads this input.
+   */
   readonly stopsAtOnce: boolean
 }
 
 /**
- * Lists the variables and facts that an expression names and that have no value on the host.
- * In `isRedHat && facts.rpm == "x"`, the fact may fail on other hosts. But `has(facts.rpm)` and `facts.?rpm` must not take a
- * failure for absence, and an expression that is evaluated during the run needs all its inputs.
+ * Lists the variables and facts that an expression mentions but that failed to evaluate on this host.
+ * Such a failure usually matters only if the value is read. In `isRedHat && facts.rpm == "x"`, the fact may fail on Debian hosts.
+ * But we fail immediately for `has(facts.rpm)` and `facts.?rpm`, which would mistake the failure for a missing value, and for an
+ * expression that is evaluated at run time, which needs all its inputs.
  */
 export function listFailedInputs(
   source: string,

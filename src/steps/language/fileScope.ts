@@ -1,4 +1,6 @@
-/** Builds the scope of a step file's expressions: its own variables and facts, and the hosts. */
+/**
+ * Builds the values that expressions inside an included (`uses`) file can see: the file's own variables and facts, and the hosts.
+ */
 import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
@@ -35,13 +37,19 @@ function withoutLocalValues(scope: Scope): Omit<Scope, 'vars'> {
   return shared
 }
 
-/** Finds the nearest caller that has a variable. A file that inherits also passes on what it does not declare. */
+/**
+ * Walks up the chain of including files, and returns the first scope that defines the variable. A file included with `inherit`
+ * passes on all of its parent's variables, even those that it does not declare itself.
+ */
 function findScopeWithVariable(name: string, scope: Scope | undefined): Scope | undefined {
   if (scope === undefined || Object.hasOwn(scope.vars, name) || scope.failed?.has(name)) return scope
   return findScopeWithVariable(name, scope.inheritsFrom)
 }
 
-/** @param given the values of `with`, and the file's own facts */
+/**
+ * Builds the values that expressions in an included file can see. The last argument holds the variables that the including step
+ * passes under `with`, and the file's own facts.
+ */
 export function buildScopeOfFile(
   uses: NonNullable<StepSpec['uses']>,
   usesPath: KeyPath,
@@ -79,7 +87,10 @@ export function buildScopeOfFile(
   }
 }
 
-/** Picks a step file's facts from all facts of the playbook, under the names that the file uses. */
+/**
+ * The `facts:` of all included files are stored together, each under its file's name prefix. Returns the facts of one file, with
+ * the prefix removed from their names.
+ */
 export function selectFactsOfFile(
   { facts = {}, failedFacts = new Map() }: FactValues,
   prefix: string,
@@ -96,8 +107,8 @@ export function selectFactsOfFile(
 }
 
 /**
- * Returns the scope in which the commands of a step file's facts are built, before any host is asked.
- * A value under `with` that cannot be known so early fails only the facts that use it.
+ * Returns the variables available to the commands under an included file's `facts:`. These commands are built before any host is
+ * queried, so some `with` values cannot be evaluated yet. Such a value causes an error only in the facts that use it.
  */
 export function buildScopeForFactsOfFile({ spec, path, groups }: StepEntry, playbookScope: Scope): Scope {
   return [...groups, spec].reduce((scope, { uses }, depth) => {

@@ -102,7 +102,11 @@ export function roundNumber(value: unknown, precision: bigint, method: string): 
 
 const roundToEvenInteger = (number: number): number => 2 * Math.round(number / 2)
 
-/** The only ties that a float can hold are odd multiples of 1/2, 1/4, 1/8 … for 0, 1, 2 … digits. Scaling by 2 is exact. */
+/**
+ * True if the number lies exactly halfway between two rounded results, as 0.25 does when rounding to one digit. In binary
+ * floating point, such ties are the odd multiples of 1/2 (for 0 digits), 1/4 (1 digit), 1/8 (2 digits) and so on. Multiplying by
+ * a power of 2 is exact, so this test has no rounding error of its own.
+ */
 function isRoundingTie(float: number, decimalDigits: number): boolean {
   const binaryDigitsOfAnyExactTie = decimalDigits + 1
   return Math.abs((float * 2 ** binaryDigitsOfAnyExactTie) % 2) === 1

@@ -107,7 +107,10 @@ function refuse(message: string): never {
   throw new StepError('RB0962', [], message, 'change the value, or write the step that this case needs')
 }
 
-/** Unless the item is a plain word, a hash is appended to keep step ids unique. */
+/**
+ * Returns a label for a `forEach` item, which becomes part of the step's id. A simple item such as `web-1` is its own label.
+ * Other items get a hash appended, to keep the ids unique.
+ */
 function buildUniqueLoopItemLabel(item: unknown): string {
   const flattenToTexts = (value: unknown): readonly string[] => {
     if (isSecret(value)) return []

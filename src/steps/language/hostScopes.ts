@@ -40,7 +40,8 @@ export class HostScopes {
 
   #variablesOf(host: HostName): HostValues {
     const { vars = {}, hostVars, inputs } = this.#topology
-    // What an operator types is data, as a host's output is.
+    // Values that the operator supplies as inputs must not be run as shell code. So mark them as untrusted, like output from a
+    // host.
     const texts = inputs && {
       hostTextsOfVars: mapValues(inputs, value => [{ text: String(value), isQuoted: false }]),
     }

@@ -1,15 +1,20 @@
-/** Tells which texts of hosts an expression may have in its result, also through variables, loop items and `with`. */
+/**
+ * Taint tracking: finds out which untrusted strings from hosts can end up in an expression's result. This includes strings that
+ * get there indirectly, through variables, loop items and the `with` parameters of included files.
+ */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { ANY_NAME } from './deferredExpressions.ts'
 import type { HostText, Scope } from './scope.ts'
 import { type DataMap, DeferredValue } from './data.ts'
 
-/** An input whose value may reach the result of an expression. One that only decides does not. */
+/**
+ * An input of an expression whose value may end up in the result. In `a ? b : c`, this applies to `b` and `c`, but not to `a`.
+ */
 export interface Flow {
   readonly from: 'facts' | 'vars' | 'machine' | 'item' | 'otherHost'
   readonly name: string
   readonly isQuoted: boolean
-  /** Set if only a number or a digest that is computed from the input reaches the result. */
+  /** True if the input's own characters cannot end up in the result, because it is only used to compute a number or a hash. */
   readonly isTextless?: true
 }
 

@@ -1,4 +1,7 @@
-/** Keeps a host's value from becoming code: in a script it is quoted for its place, and where that is impossible, the step is refused. */
+/**
+ * Prevents shell injection through values that come from a host. When such a value is inserted into a script, we quote it as its
+ * position requires. If no quoting is safe at that position, the step is rejected.
+ */
 import type { SyntaxNode } from 'unbash'
 import { quote } from '../../plan/quote.ts'
 import { showValue } from '../../plan/show.ts'
@@ -14,10 +17,15 @@ import type { HostText } from './scope.ts'
 /** Matches the characters that may have a meaning for a shell. */
 const SPECIAL = /[^\w@%+=:,./\-\P{ASCII}]/gu
 const PLAIN_REFERENCE = /^[\w.[\]]+$/
-/** Takes the place of a value while the script is parsed. */
+/**
+ * A placeholder that we put in place of each untrusted value before parsing the script, to find out how that position is quoted.
+ */
 const GAP = 'RUNBOOKVALUE'
 
-/** Lists the host's texts that may have put a special character into a result. The playbook's own characters are meant as code. */
+/**
+ * Lists the untrusted strings from hosts that may have contributed a shell metacharacter to `result`. Metacharacters that the
+ * playbook's author wrote are intentional, and are ignored.
+ */
 export function listTextsThatAddCode(result: string, hostTexts: readonly HostText[]): readonly HostText[] {
   const specials = [...new Set(result.match(SPECIAL))]
   return hostTexts.filter(({ text }) => specials.some(special => text.includes(special)))
@@ -32,7 +40,7 @@ export function createOutputAsCodeError(source: string, path: KeyPath): StepErro
 
 interface Piece {
   readonly text: string
-  /** Set if the text cannot be inserted as it is. */
+  /** Set if the text comes at least partly from a host, and the shell could misread it unless it is quoted. */
   readonly unsafe?: { readonly source: string; readonly kind: 'value' | 'quoted' | 'mixed' }
 }
 
@@ -56,7 +64,9 @@ function readPieces(input: Interpolated, read: ValueReader, path: KeyPath): read
   )
 }
 
-/** Evaluates the text of a script, in which each value of a host stays one word. */
+/**
+ * Evaluates the `${{ … }}` expressions in a shell script. Values that come from a host are quoted, so each stays a single word.
+ */
 export function readScript(input: Interpolated, read: ValueReader, path: KeyPath): string {
   const plain = read.text(input, path)
   if (!input.includes('${{') || read.listHostTexts(input).length === 0) return plain
@@ -81,11 +91,14 @@ const ESCAPES = {
   double: (text: string) => `"${quote(text)}"`,
 }
 
-/** In these, and in no others, quotes work as they do in a plain word. */
+/** The shell syntax nodes inside which the normal quoting rules apply. In any other node, we do not rely on quoting a value. */
 const PLACES_WITH_PLAIN_QUOTING =
   /^(?:Script|Statement|CompoundList|Pipeline|AndOr|If|Elif|For|While|Function|Subshell|BraceGroup|Case|CaseItem|Redirected|Redirect|Command|CommandExpansion|Assignment|Word|Literal|SingleQuoted|DoubleQuoted)$/
 
-/** Returns the quotes around the gap after a text, or undefined if no quoting keeps a value there from being run. */
+/**
+ * Returns the kind of quotes (single, double or none) in effect at the position in the script that follows `textBefore`. Returns
+ * undefined if a value inserted there could be executed no matter how we quote it.
+ */
 function findQuoting(script: SyntaxNode, textBefore: string): keyof typeof ESCAPES | undefined {
   const ancestors = listNodesAt(script, textBefore.length)
   const types = ancestors.map(({ type }) => type)
@@ -109,7 +122,10 @@ function listWords(node: SyntaxNode): readonly string[] {
   return [node.name, ...node.args].map(word => (word?.type === 'Word' ? word.value : ''))
 }
 
-/** True if a second shell reads the gap, after the first has removed its quotes. */
+/**
+ * True if a value inserted inside this node may be parsed as code a second time, as with `eval` or `| sh`. Quoting does not help
+ * there, because the first shell removes the quotes.
+ */
 function isReadTwice(node: SyntaxNode): boolean {
   if (node.type === 'Script') return node.errors?.length !== undefined && node.errors.length > 0
   if (node.type === 'CommandExpansion') return node.text.startsWith('`')
@@ -122,7 +138,10 @@ function isReadTwice(node: SyntaxNode): boolean {
 const endsWithShell = (words: readonly string[]): boolean =>
   /(?:^|\/)(?:ba|da|a)?sh$/.test(words.findLast(word => !word.startsWith('-')) ?? '')
 
-/** Evaluates an argv, and reports each value of a host in a word that an interpreter runs. */
+/**
+ * Evaluates the expressions in a command's arguments. Reports an error if a value from a host ends up in an argument that is run
+ * as code, such as the script of `sh -c`.
+ */
 export function readArguments(
   input: readonly Interpolated[],
   read: ValueReader,

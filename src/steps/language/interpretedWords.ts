@@ -9,7 +9,7 @@ const COMMAND_OPTION = /^-[a-z]*c$|^--(?:session-)?command(?:=|$)/
 const INTERPRETERS: readonly (readonly [RegExp, FindCode])[] = [
   [/^(?:ba|da|a|k|mk|z|t?c|fi)?sh$/, findScriptOfShell],
   [/^(?:su|sg|flock)$/, findValueOfOption(COMMAND_OPTION)],
-  // `runuser -u NAME` starts a program, to which the later options belong.
+  // In `runuser -u USER PROGRAM -c …`, the `-c` is an option of PROGRAM, so runuser does not run its value as code.
   [/^runuser$/, args => (args.includes('-u') ? [] : findValueOfOption(COMMAND_OPTION)(args))],
   [/^python[\d.]*$/, findValueOfLeadingOption(/^-[A-Za-z]*c$/)],
   [/^(?:perl|ruby|node)$/, findValueOfLeadingOption(/^-[a-z]*[eE]$|^--eval\b/)],
@@ -22,7 +22,7 @@ const INTERPRETERS: readonly (readonly [RegExp, FindCode])[] = [
 const SHELL_OPTION_WITH_VALUE = /^[-+][A-Za-z]*[oO]$|^--(?:rcfile|init-file)$/
 const SSH_OPTION_WITH_VALUE = /^-[46AaCfGgKkMNnqsTtVvXxYy]*[BbcDEeFIiJLlmOoPpQRSWw]$/
 
-/** Returns a word up to its first inserted value. */
+/** Returns the literal text at the start of an argument, up to the first secret or run-time value that is inserted into it. */
 function getLiteralStart(word: Value = ''): string {
   if (typeof word === 'string') return word
   return 'join' in word ? getLiteralStart(word.join[0]) : ''
@@ -50,12 +50,18 @@ function findValueOfOption(option: RegExp): FindCode {
   }
 }
 
-/** The options after the first operand belong to the script or program that it names. */
+/**
+ * Like `findValueOfOption`, but ignores options after the first positional argument. In `python app.py -c x`, the `-c` belongs to
+ * app.py and not to python.
+ */
 function findValueOfLeadingOption(option: RegExp): FindCode {
   return args => findValueOfOption(option)(args.slice(0, args.length - dropOptions(args).length + 1))
 }
 
-/** Looks at every word, since any program may start an interpreter, as `sudo`, `timeout` and `docker exec` do. */
+/**
+ * Lists the arguments that an interpreter would run as code, such as the script of `sh -c`. We look for an interpreter at every
+ * position, because programs such as `sudo`, `timeout` and `docker exec` can start one.
+ */
 export function listInterpretedWords(argv: readonly Value[]): readonly Value[] {
   return argv.flatMap((word, i) => {
     const program = typeof word === 'string' ? word.slice(word.lastIndexOf('/') + 1) : ''

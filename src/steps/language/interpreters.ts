@@ -35,7 +35,7 @@ export async function loadInterpretersForPlaybook(topology: Topology): Promise<v
   const mayCallRegexFunction = /matches|Match/.test(JSON.stringify([steps, vars, hostVars, services]))
   const needsRe2 = mayCallRegexFunction || specs.some(hasEditAction)
   const hasStackScripts = listStackScriptsToParse(topology.stacks).length > 0
-  // An expression may compute a command, and so its script.
+  // Load the shell parser whenever the playbook has expressions, because an expression can produce a step with a shell script.
   const needsUnbash =
     hasStackScripts || needsCel || services !== undefined || /"shell"|"cron"/.test(JSON.stringify(steps))
   await loadInterpreters({ needsCel, needsLiquid, needsRe2, needsUnbash })

@@ -32,7 +32,7 @@ export interface StepInstance {
   readonly entry: StepEntry
   /** The step's name including its loop items, such as 'Account ann'. */
   readonly name: string
-  /** The name after those of the enclosing `uses` steps, such as 'people: Account ann'. */
+  /** The step's name, prefixed with the names of the `uses` steps that include its file, such as 'people: Account ann'. */
   readonly title: string
   readonly items: readonly string[]
   /** The prefix of the step's id if the step comes from an included file, such as 'node-exporter.'. */
@@ -48,7 +48,10 @@ export interface LoopContext {
   /** Called for a loop list or condition that cannot be evaluated until a host has been queried. */
   readonly reportUndecided: (path: KeyPath, host: HostName, why: UndecidedError) => void
   readonly readOutputOfItem: (fact: string, host: HostName, items: readonly string[]) => Data | Error
-  /** Called with the path of a `uses` step, and the variables that its file sees on each host. */
+  /**
+   * Called for each step that includes a file (`uses`), with the step's position in the playbook and the included file's
+   * variables for each host.
+   */
   readonly onIncludedFile?: (path: KeyPath, scopes: ReadonlyMap<HostName, Scope>) => void
 }
 
@@ -74,13 +77,19 @@ export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext
     .instances
 }
 
-/** Loop items are counted beside the steps, because nested loops take time even if no step comes of them. */
+/**
+ * Counts steps and loop items, to enforce size limits. Items are counted too, because nested loops can take a long time to expand
+ * even if they produce no steps.
+ */
 type CountingContext = LoopContext & {
   readonly counts: { steps: number; items: number }
   readonly loopIds: string[]
 }
 
-/** The error points to the outermost loop around the step. */
+/**
+ * Creates the error for a playbook that expands to too many steps. The error's location is the outermost `forEach` around the
+ * step.
+ */
 export function blameLoops({ spec, path, groups }: StepEntry, limit: string): StepError {
   const lineage = [...groups, spec]
   const loops = lineage.filter(({ forEach }) => forEach !== undefined).map(({ name }) => `'${name}'`)
@@ -98,7 +107,10 @@ interface Expanded {
   readonly results: Results
 }
 
-/** Also returns the frame after the last step, whose scopes have what the steps have registered. */
+/**
+ * Expands a list of steps. The returned `frame` holds each host's variables after the last step, including the outputs that the
+ * steps have saved with `register`.
+ */
 function expandSpecs(
   specs: readonly StepSpec[],
   parentPath: KeyPath,
@@ -166,7 +178,10 @@ function expandOnce(entry: StepEntry, frame: LoopFrame, loopContext: CountingCon
   return { instances: inner.instances, results }
 }
 
-/** An output that has no value on a host is an error only if a step reads it there. */
+/**
+ * Evaluates the `outputs` (return values) of a group of steps for one host. Errors are returned instead of thrown, because they
+ * matter only if a later step reads the outputs on that host.
+ */
 function evaluateOutputs({ spec, path }: StepEntry, scope: Scope, context: LoopContext): Data | Error {
   if (scope.itemsOf !== undefined)
     return new UndecidedError(`the items of ${scope.itemsOf} are not known yet`)
@@ -179,7 +194,10 @@ function evaluateOutputs({ spec, path }: StepEntry, scope: Scope, context: LoopC
   }
 }
 
-/** After a loop, each name that it registers is a map from the items' names to their values. */
+/**
+ * Combines the outputs that a loop's iterations save with `register`. After the loop, each registered name holds a map from item
+ * name to that iteration's output.
+ */
 function collectResultsOfLoop(
   spec: StepSpec,
   iterations: readonly (Expanded & { readonly itemFrame: LoopFrame })[],
@@ -349,7 +367,10 @@ function listLoopIterationsAcrossHosts(
   }))
 }
 
-/** Groups need not have unique names, so a loop's id also counts its namesakes. */
+/**
+ * Returns a unique id for a loop, such as 'Deploy/2'. The counter is needed because several groups of steps can have the same
+ * name.
+ */
 function takeLoopId(name: string, { loopIds }: CountingContext): string {
   loopIds.push(name)
   return `${name}/${loopIds.filter(other => other === name).length}`

@@ -25,7 +25,10 @@ import { findFileOfFact } from '../entries.ts'
 import { buildScopeForFactsOfFile } from './fileScope.ts'
 
 const MAX_ERROR_CHARS = 200
-/** The limit of an output that is read for a loop's list, which no reviewer has to read. */
+/**
+ * Size limit for command output that supplies the items of a `forEach`. It is higher than the normal limit, because this output
+ * is not shown to the people who review the plan.
+ */
 const MAX_LIST_CHARS = 2_000_000
 
 type FactResult = { readonly value: Json } | { readonly exit: number; readonly why: string }
@@ -176,7 +179,10 @@ export function listPlanTimeFactQueries(topology: Topology, hosts: readonly Host
   )
 }
 
-/** A continued run keeps the answers that it began with, since its own finished steps may have changed them. */
+/**
+ * When a run is resumed with an edited playbook, returns the result that a `facts:` query had at the start of that run. We do not
+ * query again, because the steps that have already finished may have changed the result.
+ */
 export const getKeptAnswer = (query: FactRef, { continues }: Topology) =>
   continues?.answers[factKey(query)] as FactResult | undefined
 
@@ -208,7 +214,10 @@ export function resolveHostFacts(topology: Topology, host: HostName, facts: Fact
   return { facts: values, failedFacts: failed }
 }
 
-/** Shared by all hosts, since an error is expensive to make. */
+/**
+ * Caches the errors for `facts:` entries that a step uses before their value is available. Errors are expensive to create, so all
+ * hosts share the same error object.
+ */
 const tooEarlyErrors = new WeakMap<object, StepError>()
 
 function createTooEarlyError(fullName: string, step = ''): StepError {
@@ -216,7 +225,7 @@ function createTooEarlyError(fullName: string, step = ''): StepError {
   return new StepError('RB0921', [], message, `use it in a step after '${step}'`)
 }
 
-/** Returns what a command in a loop registers for one item, as a host reads it. */
+/** Returns the output that a command inside a `forEach` loop saved with `register` for one iteration, as seen from `host`. */
 export function resolveOutputOfItem(
   topology: Topology,
   name: string,

@@ -81,11 +81,17 @@ export interface ValueReader {
   condition(source: string, path: KeyPath): boolean
   /** Prepares a `when` condition for evaluation during the run. Returns undefined if it can be evaluated now. */
   deferConditionToRunTime(source: string, path: KeyPath): DeferredCondition | undefined
-  /** Lists the texts of hosts that the expressions in a value may insert. */
+  /** Lists the untrusted strings from hosts that may end up in the result when `input` is evaluated. */
   listHostTexts(input: Json): readonly HostText[]
-  /** Like `listHostTexts`, but also has an entry if a number comes from a host. */
+  /**
+   * Like `listHostTexts`, but also returns an entry (with empty text) for each number or hash that is derived from a host's
+   * output.
+   */
   listHostValues(input: Json): readonly HostText[]
-  /** Reports an error that the playbook may accept, so the step is built all the same. */
+  /**
+   * Reports an error without throwing, so that the step is still built. Used for errors that the playbook can override with
+   * `accept:`.
+   */
   report(error: StepError): void
   /** Placeholder values for `machine` (the host's system details), used to display a step when its host has not been queried. */
   readonly unseen?: { readonly [name: string]: DeferredValue }
@@ -213,7 +219,11 @@ const hasText = ({ isTextless }: HostText): boolean => !isTextless
 const KEYS_WITHOUT_PATHS =
   /(?:^|\.)(?:content|stdin|json|body|headers|message|line|variables|name|url|output|match|marker|replace\.with)(?:\.|$)/
 
-/** @param texts the pieces of a string, of which the one at `index` is the result of `source` */
+/**
+ * Checks whether a value from a host would redirect a file path, for example by being empty or containing `..`. Returns a
+ * description of the problem, or undefined.
+ * @param texts the evaluated pieces of the string; `texts[index]` is the result of the expression `source`
+ */
 function explainChangeOfPath(
   source: string,
   hostTexts: readonly HostText[],
@@ -270,14 +280,17 @@ function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepEr
   return createVisibleSecretError(path)
 }
 
-/** Evaluates the `message` of an action. It may compute with values that are read during the run, but has no secret. */
+/**
+ * Evaluates the `message` of a step. Unlike in most keys, its expressions may compute with values that are known only at run
+ * time. Throws if the message contains a secret.
+ */
 export function readMessage(read: ValueReader, text: Interpolated, actionPath: KeyPath): Value {
   const path = [...actionPath, 'message']
   const requireNoSecret = (message: Value): Value => {
     if (typeof message === 'string' || isKnownOnlyAtRunTime(message)) return message
     throw createVisibleSecretError(path)
   }
-  /** Returns undefined if the text does more with a late value than insert it. */
+  /** Returns undefined if the text computes with a value that is known only at run time, instead of just inserting that value. */
   const tryToRead = (input: Interpolated): Value | undefined => {
     try {
       return requireNoSecret(read.value(input, path))

@@ -1,4 +1,7 @@
-/** The values that `register` gives to later steps while loops and files are expanded: outputs, and one output for each item. */
+/**
+ * A step can save its output under a name with `register`. This module makes those outputs available to later steps while loops
+ * and included files are expanded. Inside a loop, each item has a separate output.
+ */
 import { sha256Hex } from '../../plan/canonical.ts'
 import { mapValues } from '../../plan/collections.ts'
 import type { FactRef, HostName, Json } from '../../plan/step.ts'
@@ -8,15 +11,21 @@ import type { Data } from './data.ts'
 import type { Scope } from './scope.ts'
 import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
 
-/** For each registered name, its value as a host reads it. */
+/** Maps each name used with `register` to a function that returns the saved output as seen from a given host. */
 export type Results = ReadonlyMap<string, (host: HostName) => Data | Error>
 
-/** Stands among the labels of the current items for that of a loop over a runtime value. No label has a NUL character. */
+/**
+ * Used in place of a loop item's label when the loop's items are unknown until run time. Real labels never contain a NUL
+ * character.
+ */
 export const RUNTIME_ITEM = '\0'
 
 export const isInRuntimeLoop = (items: readonly string[]): boolean => items.includes(RUNTIME_ITEM)
 
-/** Each item of a loop has its own output on the host, so a skipped item never reads that of another. */
+/**
+ * Returns the name under which the host stores a command's output. In a loop, each item gets a separate name, so that an
+ * iteration whose command was skipped cannot read the output of another iteration.
+ */
 function nameOutputOfItem(name: string, items: readonly string[]): string {
   if (items.length === 0) return name
   return `${isInRuntimeLoop(items) ? ITEM_NAME_PREFIX : ''}${sha256Hex(JSON.stringify(items)).slice(0, 16)}-${name}`
@@ -27,7 +36,10 @@ export function registerForItem(action: ActionSpec, items: readonly string[]): A
   return { ...action, register: { ...action.register, name: nameOutputOfItem(action.register.name, items) } }
 }
 
-/** Turns the query of a registered output, whose last word is the output's name, into that of one item. */
+/**
+ * Adapts the query that reads a command's saved output, so that it reads the output of one loop iteration. The output's name is
+ * the query's last argument.
+ */
 export function queryForItem(query: FactRef, items: readonly string[]): FactRef {
   const args = query.args as { readonly [name: string]: Json } & { readonly argv: readonly string[] }
   const argv = args.argv.with(-1, nameOutputOfItem(args.argv.at(-1) ?? '', items))
@@ -38,12 +50,15 @@ export function getRegisteredFactName({ actions: [action] }: StepSpec): string |
   return action && 'register' in action ? action.register.name : undefined
 }
 
-/** Lists the names that a step or group registers in its own file. */
+/** Lists the names that a step, or the steps in a group, define with `register`. Names inside included files are left out. */
 export function listRegisteredNames({ register, uses, steps = [] }: StepSpec): readonly string[] {
   return [...(register === undefined ? [] : [register]), ...(uses ? [] : steps.flatMap(listRegisteredNames))]
 }
 
-/** What is registered on a single host can be read by all. Otherwise each host reads its own. */
+/**
+ * Chooses from which host `reader` gets the output that a step has saved with `register`. If the step runs on a single host, all
+ * hosts get that host's output. Otherwise each host gets its own output.
+ */
 export const chooseSourceHost = ({ hosts }: StepSpec, reader: HostName): HostName =>
   hosts.length === 1 ? (hosts[0] ?? reader) : reader
 
@@ -67,7 +82,7 @@ export function withResults(scope: Scope, results: Results): Scope {
   return { ...scope, facts, failedFacts }
 }
 
-/** Returns the map of the items' values, or the first error among them. */
+/** Returns the first error among the map's values, or the map itself if it contains no error. */
 export function collectValues(values: { readonly [key: string]: Data | Error }): Data | Error {
   return (
     Object.values(values).find(value => value instanceof Error) ?? mapValues(values, value => value as Data)

@@ -47,13 +47,16 @@ function printText(given: unknown): string {
   return getLiquidEngine().parseAndRenderSync('{{ given }}', { given: given ?? '' }) as string
 }
 
-/** Stands in for a secret or a late fact while a template is rendered. It can be printed or encoded; other uses throw. */
+/**
+ * A placeholder for a secret, or for a value known only at run time, while a Liquid template is rendered. The template can print
+ * or encode the placeholder, but other uses throw.
+ */
 class SecretPlaceholder {
   readonly #mark: string
   readonly #value: DeferredValue
   readonly #all: DeferredValue[]
   readonly #comparableIn: string | undefined
-  /** @param comparableIn the template's file, if it may compare this secret with a text */
+  /** @param comparableIn the path of the template, if the template is allowed to compare this secret with a string */
   constructor(all: DeferredValue[], value: DeferredValue, comparableIn?: string) {
     this.#comparableIn = comparableIn
     this.#all = all
@@ -63,7 +66,10 @@ class SecretPlaceholder {
   static mark(placeholder: SecretPlaceholder): string {
     return placeholder.#mark
   }
-  /** Leaves the filter `default` to the run. A secret counts as not empty. */
+  /**
+   * Implements Liquid's `default` filter for a placeholder. For a value known only at run time, we attach the fallback so that it
+   * is applied during the run. A secret is assumed to be non-empty, so it never needs the fallback.
+   */
   static withDefault(placeholder: SecretPlaceholder, [given, ...options]: unknown[]): SecretPlaceholder {
     const { reference, value } = placeholder.#value
     if (!isKnownOnlyAtRunTime(value)) return placeholder
@@ -75,7 +81,10 @@ class SecretPlaceholder {
         : to || fallback
     return new SecretPlaceholder(placeholder.#all, new DeferredValue(reference, append(value)))
   }
-  /** Leaves a filter that encodes or extends a secret to the run. Returns undefined for any other use of a filter. */
+  /**
+   * Handles the Liquid filters that encode a secret or add text to it (`append`, `prepend`). The secret is not read yet, so we
+   * return a new placeholder that applies the filter at run time. Returns undefined for other filters and operands.
+   */
   static filter(name: string, operands: readonly unknown[]): SecretPlaceholder | undefined {
     const placeholders = operands.filter(operand => operand instanceof SecretPlaceholder)
     const [first] = placeholders
@@ -99,7 +108,10 @@ class SecretPlaceholder {
   toJSON(): never {
     return this.toString()
   }
-  /** Liquid asks this for a value's truth, and every text is true. */
+  /**
+   * Liquid calls this to test whether a value is truthy. Every string is truthy in Liquid, so we can answer without knowing the
+   * real value, unless that value might not be a string.
+   */
   valueOf(): this {
     return mayHaveAnyType(this.#value) ? this.toString() : this
   }
@@ -179,7 +191,7 @@ const FILE = '\0file'
 
 const getFile = ({ environments }: Context): string => (environments as { [FILE]?: string })[FILE] ?? ''
 
-/** Notes each `if` and `unless` that takes a word such as `no` for true. */
+/** Patches the `if` and `unless` tags to record a problem when their condition is a string such as `no`, which counts as true. */
 function watchConditions(templates: readonly Template[]): void {
   const { toValueSync, IfTag, UnlessTag } = getLoadedInterpreter('liquid')
   for (const template of templates) {
@@ -196,7 +208,10 @@ function watchConditions(templates: readonly Template[]): void {
   }
 }
 
-/** A captured text is an ordinary one, so filters and comparisons would work on the mark of its secret. */
+/**
+ * Makes `{% capture %}` throw if it captures a secret. The captured result is a plain string, so later filters and comparisons
+ * would silently operate on the secret's placeholder text instead of its value.
+ */
 function refuseCapturedSecrets(templates: readonly Template[]): void {
   const { toValueSync, CaptureTag } = getLoadedInterpreter('liquid')
   for (const template of templates) {
@@ -225,12 +240,14 @@ let engine: Liquid | undefined
 function getLiquidEngine(): Liquid {
   if (engine !== undefined) return engine
   const { Liquid, Drop, filters, defaultOperators, toValue } = getLoadedInterpreter('liquid')
-  // Liquid is loaded on demand, and asks only a `Drop` for its value.
+  // Liquid calls a value's own conversion and comparison methods only if the value extends `Drop`. We cannot write
+  // `extends Drop`, because Liquid is loaded lazily.
   Object.setPrototypeOf(SecretPlaceholder.prototype, Drop.prototype)
   const created = new Liquid({
     strictVariables: true,
     strictFilters: true,
-    // On the left, `empty` and `blank` would not ask the placeholder.
+    // In `empty == secret` or `blank == secret`, Liquid would let the left side do the comparison and bypass our placeholder's
+    // checks. So swap the operands.
     operators: mapValues(defaultOperators, (operator, name) => (...operands: unknown[]) => {
       watchOperands(name, operands)
       const [left, right] = operands
@@ -284,7 +301,10 @@ export function renderTemplate(
   variables: DataMap,
   scope: Scope,
   path: KeyPath,
-  /** Stand-ins for the `machine` variables of a host that was not queried. A template can only print them. */
+  /**
+   * Placeholders for the `machine` variables (system details) if the host was not queried. A template can print them, but not
+   * compute with them.
+   */
   machineStandIns?: { readonly [name: string]: DeferredValue },
 ): Value {
   if (template.includes('\0'))
@@ -332,7 +352,8 @@ export function renderTemplate(
         hosts: /\bhosts\b/.test(template) ? hosts.map(hideSecretsOfHost) : hosts,
         roles,
         vars,
-        // Released playbooks compare the secrets of a loop's item, and no others.
+        // Templates normally cannot compare a secret with a string. We allow it for secrets in the loop's `item`, because
+        // playbooks written for earlier releases do this.
         ...(item !== undefined && { item: hide(item, file) }),
         ...(facts !== undefined && { facts }),
         ...stepVariables,

@@ -39,7 +39,10 @@ function buildJsonTextWithGapsForRuntimeValues(json: Json): Value {
   return { join: textsAndRuntimeValues.filter(part => part !== undefined) }
 }
 
-/** The host prints whole facts in place of the plan's references. Narrows each fact to the member that its reference names. */
+/**
+ * Builds a condition's input values from what the host printed. The host prints each fact's entire value, so for a reference such
+ * as `facts.config.port` we select the `port` member here.
+ */
 function pickMembers(planned: Json | undefined, printed: Json, readSecret: ReadSecret): unknown {
   if (planned === MASKED_SECRET) return new DeferredValue(MASKED_SECRET)
   if (isRuntimeReference(planned)) return (planned.memberPath ?? []).reduce(requireMember, printed)
@@ -56,7 +59,7 @@ function pickMembers(planned: Json | undefined, printed: Json, readSecret: ReadS
 
 type ReadSecret = (reference: string) => unknown
 
-/** A message may not depend on a secret, so there it stays unknown. */
+/** Leaves a secret unresolved. Used when evaluating the expressions in a step's message, which must not depend on a secret. */
 const leaveUnknown: ReadSecret = reference => new DeferredValue(reference)
 
 function requireMember(value: Json, name: string): Json {
@@ -93,7 +96,10 @@ export function evaluateCondition(condition: DeferredCondition): boolean {
   return holds
 }
 
-/** Evaluates an expression of a message in the same way. */
+/**
+ * A host query that evaluates an expression in a step's `message` at run time. As with `when` conditions, the host just prints
+ * the input values, and runbook evaluates the expression.
+ */
 export const computedFact: Fact = {
   name: COMPUTED_FACT,
   subject: (_, host) => `a value of a message on ${host}`,
@@ -134,7 +140,10 @@ export function buildSkipCheck(host: HostName, conditions: readonly DeferredCond
   return { fact: conditionFact.name, host, args: { all: conditions }, is: false }
 }
 
-/** Adds what the run decides about a step: its conditions, and the loop over a runtime value that it is in. */
+/**
+ * Attaches to a step whatever can be evaluated only at run time: its deferred `when` conditions, and the enclosing `forEach` loop
+ * if the loop's items are not known yet.
+ */
 export function addRuntimeDecisions(drafted: Step, all: readonly DeferredCondition[], scope: Scope): Step {
   const step = scope.loop ? { ...drafted, loop: scope.loop } : drafted
   const conditions = all.filter(({ when }) => when !== scope.loopFilter)

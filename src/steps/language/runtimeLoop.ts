@@ -1,4 +1,7 @@
-/** A `forEach` over a runtime value. Its body is built once, with an `item` that is a runtime value too. */
+/**
+ * Supports `forEach` loops whose items are unknown until run time, for example because they come from an earlier step's output.
+ * The loop's steps are planned just once, with a placeholder for `item`.
+ */
 import { getProperty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -68,7 +71,10 @@ export function findRuntimeList(forEach: Json, read: ValueReader): DeferredCondi
   return read.deferConditionToRunTime(source, ['forEach'])
 }
 
-/** Returns the scope of the loop's body, and the label that stands for its items in the steps' names. */
+/**
+ * Sets up a `forEach` loop whose items are unknown until run time. Returns the variables for the loop's body, and the placeholder
+ * label that the step names show in place of a real item.
+ */
 export function enterRuntimeLoop(
   entry: StepEntry,
   id: string,
@@ -103,7 +109,10 @@ export function enterRuntimeLoop(
   return { scope: { ...scope, loop, ...(filter && { loopFilter: filter.when }) }, label }
 }
 
-/** A condition that needs only the item is applied to the whole list, which saves a round trip for each item. */
+/**
+ * Converts a loop's `when` condition to a filter on the whole list, if `item` is the only run-time value that it needs. This
+ * saves a round trip to the host for each item. Returns undefined for other conditions.
+ */
 function toFilter(condition: DeferredCondition | undefined): DeferredCondition | undefined {
   if (!condition || !collectRuntimeFactQueries(condition.seen).every(isItemQuery)) return undefined
   const { item: _, ...seen } = condition.seen

@@ -4,11 +4,16 @@ import type { Host, HostName, Json, Step } from '../../plan/step.ts'
 import type { KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
 
-/** A text that a host has printed, and whether it has passed through `quote()` since. */
+/**
+ * An untrusted string that came from a host's output. `isQuoted` is true if an expression has shell-escaped it with `quote()`.
+ */
 export interface HostText {
   readonly text: string
   readonly isQuoted: boolean
-  /** Set for a number or a digest. A host has chosen it, but it has none of the host's characters, so `text` is empty. */
+  /**
+   * True if the value is a number or a hash derived from a host's output. The host influences such a value, but cannot inject
+   * characters through it, so `text` is empty.
+   */
   readonly isTextless?: true
 }
 
@@ -19,7 +24,7 @@ export interface Scope {
   /** The host's distribution, CPUs and memory. Undefined until the host has been queried. */
   readonly machine: { readonly [name: string]: Json } | undefined
   readonly vars: DataMap
-  /** The texts of hosts that each variable was made of. */
+  /** For each variable, the untrusted strings from hosts that its value may contain. */
   readonly hostTextsOfVars?: HostTextsByName
   /** Variables that failed to evaluate on this host. The error is reported when a step uses the variable. */
   readonly failed?: ReadonlyMap<string, Error>
@@ -35,15 +40,21 @@ export interface Scope {
   readonly itemsOf?: string
   /** Returns where in the playbook a variable is defined. Only set inside an included (`uses`) file. */
   readonly pathOf?: (name: string) => KeyPath
-  /** The caller's scope, inside a file that is used with `inherit`. */
+  /** The scope of the including file. Set only inside a file that is included with `inherit`. */
   readonly inheritsFrom?: Scope
-  /** The parameters of the current file that have neither a default nor an inherited value on this host. */
+  /**
+   * The parameters of the current included file that have no value on this host, because they have no default and none was
+   * inherited.
+   */
   readonly unsetVars?: readonly string[]
   /** The `when` conditions on the steps that include this file, if they cannot be evaluated until the host has been queried. */
   readonly open?: readonly string[]
-  /** The `when` conditions on the steps that include this file, if they can be evaluated only at run time. */
+  /** The `when` conditions on the `uses` steps that include this file, if they cannot be evaluated until the plan is running. */
   readonly later?: readonly DeferredCondition[]
-  /** The enclosing loop over a runtime value, and the `when` that selects its items. Included files have them too. */
+  /**
+   * The enclosing `forEach` loop, if its items are unknown until run time. `loopFilter` is the `when` condition that filters
+   * those items. Both are passed on to included files.
+   */
   readonly loop?: NonNullable<Step['loop']>
   readonly loopFilter?: string
   /** The playbook path of the current `forEach` item. */

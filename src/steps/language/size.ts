@@ -36,7 +36,10 @@ export function startCountingItems(source: string): void {
   runningExpression = { source, items: 0 }
 }
 
-/** Counts a list that the current expression makes or goes through, or a text that it makes. Throws beyond the limit. */
+/**
+ * Adds the size of a list or string to the work done by the expression that is being evaluated. Throws if the total exceeds the
+ * limit.
+ */
 export function countAgainstItemLimit<T>(value: T): T {
   if (Array.isArray(value)) runningExpression.items += value.length
   else if (typeof value === 'string') runningExpression.items += value.length / BYTES_PER_ITEM

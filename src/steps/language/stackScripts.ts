@@ -1,6 +1,9 @@
 import type { StackSpec } from '../../playbook/stacks.ts'
 
-/** Lists the scripts of the stacks that change something, and that may have a pipe or a command substitution. */
+/**
+ * Lists the user's scripts in the `stacks:` section that need the shell parser, because they may contain a pipe or a command
+ * substitution. Only scripts that change something (`beforeRelease`, `dump` and `load`) are considered.
+ */
 export function listStackScriptsToParse(stacks: readonly StackSpec[] = []) {
   const scripts = stacks.flatMap(({ name, beforeRelease = {}, volumes = {} }) => [
     ...Object.entries(beforeRelease).map(([service, script]) => ({

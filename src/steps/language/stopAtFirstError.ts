@@ -1,4 +1,7 @@
-/** Makes a user's script stop at its first error. `plan/strictScript.ts` has the text that is inserted for that. */
+/**
+ * Rewrites a user's shell script so that it stops at its first error. This module decides where to insert the checks; the
+ * inserted shell code is defined in `plan/strictScript.ts`.
+ */
 import type { Pipeline, Statement, SyntaxNode } from 'unbash'
 import {
   definePipeFunctions,
@@ -15,7 +18,10 @@ import { getLoadedInterpreter } from './interpreters.ts'
 
 type Insertion = readonly [position: number, text: string]
 
-/** True for commands that only `&&` and `||` join. They end with their error anyway, so they need no shell of their own. */
+/**
+ * True if the script is a single command, or commands joined by nothing but `&&` and `||`. Such a script already exits with the
+ * error of a failing command, so it needs no rewriting.
+ */
 export const isOneCommandList = (script: string): boolean =>
   !/[;|\n(`]/.test(script.trim().replaceAll('||', ''))
 
@@ -38,7 +44,10 @@ export function stopAtFirstError(
   return ['sh', STRICT_FLAG, strict]
 }
 
-/** The same for a script that is handed to a shell as text, such as that of a container. A rule reports pipes that stay unchecked. */
+/**
+ * Like `stopAtFirstError`, but returns the script's text instead of an argv, for example to run it in a container. Pipes that
+ * cannot be checked are ignored by default, because validation reports them separately.
+ */
 export function withStopAtFirstError(
   script: string,
   reportUncheckedPipes: (problem: string) => void = () => undefined,
@@ -56,7 +65,11 @@ export function createUncheckedPipesError(problem: string, path: KeyPath): StepE
 const neverStops = (script: string): boolean =>
   /^\s*set \+e *[;\n]/.test(script) && !/\bset\b.*\s-(?:\w*e|o errexit)/.test(script)
 
-/** `exits` is about the last command. A script that ends itself, or looks at exit codes, has its own rules. */
+/**
+ * A step's `exits` key lists the exit codes that count as success, but it is meant for the script's last command. So make the
+ * script fail if it stops before that command. Scripts that use `exit`, `exec`, `trap` or `$?` handle errors themselves, and are
+ * skipped.
+ */
 function requireLastCommandToRun(script: string, statements: readonly Statement[]): readonly Insertion[] {
   const last = statements.at(-1)
   if (!last || statements.length === 1 || /\b(?:exit|exec|trap)\b|\$\?/.test(script)) return []
@@ -67,7 +80,10 @@ function requireLastCommandToRun(script: string, statements: readonly Statement[
   ]
 }
 
-/** `COMMAND; echo $?` at the end of a script is how a step registers an exit code. */
+/**
+ * A script may end with `COMMAND; echo $?` to save an exit code with `register`. Inserts `set +e` before COMMAND, so that the
+ * `echo` is reached even if COMMAND fails.
+ */
 function letExitCodeBePrinted(script: string, statements: readonly Statement[]): readonly Insertion[] {
   const [measured, last] = statements.slice(-2)
   if (!measured || !last || !/^echo "?\$\?"?[\s;]*$/.test(script.slice(last.pos, last.end))) return []
@@ -90,7 +106,10 @@ function checkPipes(script: string, report: (problem: string) => void): readonly
   ]
 }
 
-/** A command substitution cannot see whether its parent has `-e`, so the last `set` above it decides. */
+/**
+ * True if the last `set` of `-e` or `+e` in the text turns error checking off. We look at the script's text, because a command
+ * substitution cannot tell at run time whether its parent shell has `-e` on.
+ */
 const followsOptOut = (textBefore: string): boolean =>
   [...textBefore.matchAll(/\bset(?: +[-+]\w+)*? +([-+])(?:[a-z]*e|o errexit)/g)].at(-1)?.[1] === '+'
 
@@ -115,7 +134,8 @@ function findPlacesToCheck(script: string) {
       const needsFlag = !isOneCommandList(script.slice(start, end)) && !followsOptOut(script.slice(0, start))
       if (needsFlag) substitutionStarts.push(start)
     }
-    // Only `wait` can tell how a background job has ended. Without it, `$!` stays the job's last command.
+    // Do not add checks to a background pipeline unless the script calls `wait`, since only `wait` could see the pipeline's exit
+    // code. This also keeps `$!` pointing at the pipeline's last command.
     if (node.type === 'Statement' && node.background && !/\bwait\b/.test(script))
       return forEachChild(node.command, visit)
     if (node.type === 'Pipeline' && node.commands.length > 1 && !isCheckedByScript(node, script))
@@ -126,7 +146,7 @@ function findPlacesToCheck(script: string) {
   return { pipelines, substitutionStarts, problems }
 }
 
-/** Where `sh` is bash, the next command may read the exit codes of a pipeline. */
+/** True if the script reads bash's `PIPESTATUS` right after the pipeline, and so checks the pipeline's exit codes itself. */
 const isCheckedByScript = ({ end }: Pipeline, script: string): boolean =>
   /^.*\n?.*\$\{?PIPESTATUS/.test(script.slice(end))
 
@@ -138,7 +158,8 @@ function findSpareDescriptors(script: string): SpareDescriptors | undefined {
 }
 
 function enclose({ commands, prefixes }: Pipeline, spare: SpareDescriptors): readonly Insertion[] {
-  // In dash and busybox, `time` is a program, and so a part of the first command.
+  // In dash and BusyBox, `time` is an ordinary program and not a keyword. So wrap a leading `time` together with the first
+  // command.
   const time = prefixes.find(({ type }) => type === 'Time')
   return commands.flatMap(({ pos, end }, i): readonly Insertion[] => {
     const [before, after] = encloseInPipeline(i, commands.length, spare)

@@ -1,7 +1,9 @@
 /**
- * A secret or a late fact can be passed on, but no result may depend on it before it is read. Each operation of an expression
- * checks its operands here, however the value got there. `render.ts` has the same rule for templates.
- * The exception is a comparison of a secret (`doubts.ts`), which a condition leaves to the run.
+ * Secrets and values known only at run time are placeholders during planning. An expression may pass a placeholder through, but
+ * must not compute with it, so every operation checks its operands in this module. `render.ts` enforces the same rule for
+ * templates.
+ * Comparing a secret is an exception. The comparison is recorded as suspicious (`doubts.ts`), and a `when` condition that
+ * contains it is evaluated at run time instead.
  */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { getProperty } from '../../os/text.ts'
@@ -24,7 +26,10 @@ export function createUnknownValueError({ reference, value }: DeferredValue): St
   return new LateValueError('RB0921', [], message, `test it in 'when', or ${help}`)
 }
 
-/** True for a late fact in JSON, and for an encrypted number or boolean. Every other unknown value is a text. */
+/**
+ * True if the placeholder may stand for something other than a string: a run-time value that is parsed as JSON, or an encrypted
+ * number or boolean.
+ */
 export function mayHaveAnyType({ reference, value }: DeferredValue): boolean {
   if (isEncryptedNonText(reference)) return true
   if (typeof value !== 'object' || !('fact' in value)) return false
@@ -47,13 +52,19 @@ function requireKnownType(value: unknown): void {
   if (value instanceof DeferredValue && mayHaveAnyType(value)) requireKnown(value)
 }
 
-/** A secret counts as not empty, so a playbook can ask whether it was given one. */
+/**
+ * Throws if we cannot tell during planning whether the value is empty. A secret is assumed to be non-empty, so that a playbook
+ * can test whether a secret was provided.
+ */
 function requireKnownIfEmpty(value: unknown): void {
   if (value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) requireKnown(value)
   requireKnownType(value)
 }
 
-/** Two names of one secret would count as different, which is known to be wrong. */
+/**
+ * True if a secret is compared with a string or with a different secret. We assume that such operands are unequal. False for two
+ * references to the same secret, where that assumption would certainly be wrong.
+ */
 function isSecretAndOtherText(left: DeferredValue, right: unknown): boolean {
   return (
     isDeferredSecret(left) &&
@@ -78,7 +89,7 @@ function requireComparable(left: unknown, right: unknown, source: string): void 
     for (const [key, member] of Object.entries(left)) requireComparable(member, right[key], source)
 }
 
-/** These read the shape of a list or a map, and none of its members. */
+/** Functions that use only the structure of a list or map, so the elements may be values that are not known yet. */
 const SHAPE_FUNCTIONS = ['size', 'type', 'items', 'entries', 'toMap', 'merge', 'slice', 'sortBy']
 const PASSING_FUNCTIONS = ['dyn', 'text', 'label', 'of', 'hasValue', 'value']
 const ENCODING_FUNCTIONS = ['urlEncode', 'toJson', 'toBase64', 'quote']
@@ -105,7 +116,7 @@ function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown, sou
   else [unwrapOptional(left), right].forEach(op === '.?' ? requireKnownType : requireKnown)
 }
 
-/** The members by which cel-js evaluates a checked node. */
+/** The internal properties that the cel-js library uses to evaluate a type-checked syntax node. */
 interface CheckedNode {
   handle?: (...operands: unknown[]) => unknown
   readonly meta: {
@@ -121,7 +132,10 @@ interface CheckedNode {
   }
 }
 
-/** `x != null ? x : y` only passes x on. If x turns out to be null, the step that inserts it fails. */
+/**
+ * Matches `x != null ? x : y`, which we allow even if `x` is unknown during planning. The result is then simply `x`. If `x` turns
+ * out to be null at run time, the step that uses the result fails.
+ */
 const PASSES_ON_UNLESS_NULL = /^\s*([\w.]+) *(?:!= *null *\? *\1 *:[^=]*|== *null *\?[^=]*: *\1\s*)$/
 
 export function guardAgainstUnknownValues(node: ASTNode, source: string): void {
@@ -135,7 +149,7 @@ export function guardAgainstUnknownValues(node: ASTNode, source: string): void {
       return handle(left, right, ...rest)
     }
   if (!macro?.macroHasProps) return
-  // `has()` follows its path by itself.
+  // The `has(a.b.c)` macro walks its property path without calling the handlers that we wrapped above, so check that path here.
   const [{ evaluate }, [root, ...path]] = [macro, macro.macroHasProps.toReversed()]
   macro.evaluate = (evaluator, self, context) => {
     let value = evaluator.run(root, context)

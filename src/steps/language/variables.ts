@@ -144,7 +144,8 @@ class VariableResolver {
   }
 
   #evaluateText(text: string, path: KeyPath, chain: readonly string[]): Data {
-    // A file may have hundreds of secrets, and an expression would cost a copy of all variables for each one on each host.
+    // Fast path for a reference to a SOPS-encrypted value. A file may have hundreds of these, and evaluating each as an
+    // expression would copy all variables once per secret and host.
     const encrypted = findSopsReference(text)
     if (encrypted !== undefined) return new DeferredValue(encrypted)
     for (const piece of splitExpressions(text, path)) {
