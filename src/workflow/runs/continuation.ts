@@ -74,7 +74,7 @@ export async function prepareContinuation(
  * @throws CommandError if the flag does not name a step or group that the run has finished
  */
 async function requireFinishedStep(run: StoredRun, continuation: Continuation, io: Io): Promise<void> {
-  const plan = await compileEditedPlaybook({ ...run, plan: { ...run.plan, continues: continuation } }, io)
+  const plan = await compileEditedPlaybook(run, io, continuation)
   if (plan === undefined || plan.steps.some(({ id }) => continuation.finished.includes(id))) return
   throw new CommandError(
     'usage',

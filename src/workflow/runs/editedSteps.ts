@@ -36,12 +36,16 @@ export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise
  * plans comes from the edit. A run downloaded from a host has no saved host state, so empty hosts are assumed for it.
  * Returns undefined if the playbook no longer works with those flags.
  */
-export async function compileEditedPlaybook(run: StoredRun, io: Io): Promise<Plan | undefined> {
+export async function compileEditedPlaybook(
+  run: StoredRun,
+  io: Io,
+  continues = run.plan.continues,
+): Promise<Plan | undefined> {
   const { at, plan, origin } = run
   const flags = getWithoutAndOnlyFlagValues(plan)
   try {
     const loaded = await loadValidPlaybook(origin.playbook, io, origin.prune, flags.without, flags.only)
-    const topology = { ...loaded.topology, ...(plan.continues && { continues: plan.continues }) }
+    const topology = { ...loaded.topology, ...(continues && { continues }) }
     const playbook = applyMayFailFlag({ ...loaded, topology }, origin.mayFail)
     const facts =
       readPlanningFacts(at) ?? compilePlanOffline(playbook.topology, playbook.digest, products).facts
