@@ -1,16 +1,20 @@
-// Keeps the memory of transfers low. ssh2 and Node's sockets copy each packet into new buffers, which only V8 can free.
-// Their contents lie outside V8's heap, so more than 64 MB of them pile up, and V8 then marks the whole heap:
-// https://github.com/nodejs/node/issues/61967
-// A collection of the young generation frees them in a millisecond, but V8 starts one only when that generation is full.
+// Keeps memory use low during large transfers. ssh2 and Node's sockets copy each packet into new buffers, which only the garbage
+// collector can free. The buffers' contents lie outside V8's heap, so more than 64 MB of them pile up before V8 reacts, and V8
+// then runs a slow full collection: https://github.com/nodejs/node/issues/61967
+// A minor collection would free the buffers in a millisecond, but V8 starts it only when the young generation is full. So we fill
+// the young generation with throwaway arrays.
 
-/** An array of this length takes 64 kB, which is small enough for the young generation's own pages. */
+/** Length of each throwaway array. Such an array takes 64 kB, which is small enough to be allocated in V8's young generation. */
 const FILLER_LENGTH = 8192
 const FILLER_BYTES = 8 * FILLER_LENGTH
 
-/** The last array is kept, or the compiler would leave its allocation out. */
+/** `last` holds the newest throwaway array. If nothing referred to the array, V8 would optimize the allocation away. */
 const filler = { owedBytes: 0, last: [] as unknown[] }
 
-/** Fills the young generation with as many bytes as have passed a socket, so that V8 collects their buffers in time. */
+/**
+ * Call this with the number of bytes that a socket has sent or received. Allocates the same amount of throwaway memory, which
+ * makes V8 collect the socket's unused buffers soon.
+ */
 export function countDeadBuffers(bytes: number): void {
   for (filler.owedBytes += bytes; filler.owedBytes >= FILLER_BYTES; filler.owedBytes -= FILLER_BYTES)
     filler.last = new Array<unknown>(FILLER_LENGTH)

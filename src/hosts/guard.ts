@@ -8,7 +8,10 @@ export interface EffectGuard {
   readonly fence?: Fence
 }
 
-/** Session methods that only read from the host, store run records or stop a job. */
+/**
+ * Session methods that may be called without holding the host's lock. They read from the host, manage runbook's own files and
+ * connections, or stop a job.
+ */
 type UnguardedMethod =
   | 'probe'
   | 'hold'

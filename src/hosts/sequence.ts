@@ -15,7 +15,10 @@ export type SequenceEffect =
       readonly exec: CommandLine
       readonly job: string
       readonly timeoutSeconds: number
-      /** True if the output may mean a failure. If there is any, the host hands the command over, as it does a slow one. */
+      /**
+       * True if the command's output may indicate a failure despite exit code 0. If such a command prints anything, the host does
+       * not start the next step, and runbook fetches and inspects the output.
+       */
       readonly isOutputJudged?: boolean
     }
   | { readonly write: string; readonly content: Uint8Array; readonly mode: string }
@@ -36,39 +39,41 @@ export interface SequenceListener {
   done(index: number, results: readonly Exit[]): void
 }
 
-/** A job's steps, which run in order until the first that fails or is slow. */
+/** Several steps that a host runs in order as one job, to save round trips. The job ends early if a step fails or is slow. */
 export interface Sequence {
   /** A name that no other sequence has had on the host. */
   readonly name: string
   readonly steps: readonly SequenceStep[]
   readonly fence?: Fence
-  /** Ends the sequence after its running step. */
+  /** When this signal is aborted, the host finishes the current step and starts no further steps. */
   readonly stop?: AbortSignal
   readonly listener: SequenceListener
 }
 
-/** What a host has noted of a sequence that begins nothing more. */
+/** A host's log of a multi-step job, read after the job was told not to start any further command. */
 export interface SequenceLog {
-  /** How each of the first steps has ended. */
+  /** The result of each finished step, in order. 'already' means that the step needed no change. */
   readonly finished: readonly ('already' | 'changed')[]
-  /** How many effects of the next step have begun. */
+  /** Number of commands and file writes that the first unfinished step has started. */
   readonly begunEffects: number
   /**
-   * - 'whole': nothing else has begun
-   * - 'none': the host has no log. If it has neither rebooted nor been restored since, nothing has begun
-   * - 'partial': more may have begun
+   * How complete the log is:
+   * - 'whole': the log lists everything that has started
+   * - 'none': there is no log. This means that nothing has started, unless the host has rebooted or been restored since
+   * - 'partial': more may have started than the log shows
    */
   readonly extent: 'whole' | 'none' | 'partial'
 }
 
 /**
- * The step at which a sequence has ended, and its phase. No later step has begun, unless the sequence was lost.
- * - 'start': nothing is wrong with the step, which has not begun
- * - 'look': the checks before the change
- * - 'effect': an effect has failed, or the host has left it to the controller
+ * Where a multi-step job ended early: `index` is the step, and `at` says how far that step got.
+ * - 'start': the step has not started, and nothing is wrong with it
+ * - 'look': the host stopped at the checks that run before the step's changes
+ * - 'effect': a command or file write failed, or the host did not start it and runbook has to
  * - 'running': a command may still be running
- * - 'goal': the checks after the change
- * - 'lost': the connection was lost, and the host's log tells the rest
+ * - 'goal': the host stopped at the checks that verify the step's changes
+ * - 'lost': the connection was lost, and `log` shows what the host did
+ * Except in the case 'lost', no later step has started.
  */
 export type SequenceStop =
   | { readonly index: number; readonly at: 'start' | 'look' | 'effect' | 'running' | 'goal' }
@@ -76,7 +81,7 @@ export type SequenceStop =
 
 export const CHECK_TIMEOUT_SECONDS = 30
 
-/** Reads the lines of a sequence's log, up to the first that a loss of power has garbled. */
+/** Parses a host's log of a multi-step job. Stops at the first garbled line, which a power loss can leave behind. */
 export function parseSequenceLog(lines: readonly string[], extent: SequenceLog['extent']): SequenceLog {
   const finished: ('already' | 'changed')[] = []
   let begunEffects = 0

@@ -44,17 +44,17 @@ export interface Session {
    * Returns 'ended' on exit code 0, 'expired' after the timeout, and 'failed' if the host cannot run such a command.
    */
   hold?(line: CommandLine, timeoutMs: number): Promise<'ended' | 'expired' | 'failed'>
-  /** Runs a command that changes the host, as a sequence of one. The result has `code: undefined` if the outcome is unknown. */
+  /** Runs a command that changes the host, as a background job. The result has `code: undefined` if the outcome is unknown. */
   exec(line: CommandLine, options: ExecOptions): Promise<Exit>
   /** Writes a file atomically, by renaming a temporary file that already has the right mode. */
   write(path: string, content: Uint8Array, mode: string, fence?: Fence): Promise<Exit>
   /**
-   * Runs several steps as one job, in one round trip. The host checks each step before and after running it. Returns where
-   * the sequence stopped, or undefined if all steps succeeded.
+   * Runs several steps as one job, in one round trip. The host runs each step's checks before and after the step's commands.
+   * Returns the step at which the job stopped early, or undefined if all steps succeeded.
    * @throws Fenced
    */
   sequence?(sequence: Sequence): Promise<SequenceStop | undefined>
-  /** Keeps a sequence from beginning anything more, and returns its log. */
+  /** Stops a multi-step job from starting any further command, and returns the job's log. */
   recall?(name: string): Promise<SequenceLog>
   /** Reads, takes, renews or ends the host's lease. Absent if the session does not support leases. */
   lease?(act: LeaseAction): Promise<LeaseStatus>
@@ -66,9 +66,10 @@ export interface Session {
   /** Reads part of a file, measured in 64 KiB blocks. Returns undefined if the file is missing. */
   read?(path: string, from: number, blocks: number): Promise<FileChunk | undefined>
   /**
-   * Runs a command and writes its standard output to `output`, no faster than that takes it. Destroying `output` ends the command.
-   * So does `timeoutMs` without output. It is no job, so after a lost connection the result has `code: undefined`.
-   * @param onErrorLine gets each line of standard error as it comes. The result has them all the same.
+   * Runs a command and streams its stdout to `output`, with backpressure. The command is ended if `output` is destroyed, or if
+   * the command prints nothing for `timeoutMs`. Unlike with `exec`, we cannot reattach after a lost connection, so the result
+   * then has `code: undefined`.
+   * @param onErrorLine receives each line of stderr as it arrives. The result still contains those lines.
    */
   stream?(
     line: CommandLine,

@@ -30,7 +30,10 @@ type ExitHandler = (signal?: NodeJS.Signals) => void
 
 const exitHandlers = new Set<ExitHandler>()
 
-/** Runs `cleanUp` when the process ends, also by a signal, which it then gets. Returns a function that cancels this. */
+/**
+ * Runs `cleanUp` when the process exits. If SIGINT or SIGTERM ends the process, `cleanUp` receives the signal's name. Returns a
+ * function that unregisters `cleanUp`.
+ */
 export function cleanUpAtExit(cleanUp: ExitHandler): () => void {
   if (exitHandlers.size === 0)
     process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
@@ -57,7 +60,10 @@ function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
   exitBySignal(signal)
 }
 
-/** Acts at once on a Ctrl-C that has ended a child process. Node would deliver it only after all synchronous work. */
+/**
+ * Call this when Ctrl-C has killed a child process that was started synchronously. Node would deliver our own SIGINT only after
+ * all synchronous code has finished, so this function runs the exit handlers and exits right away.
+ */
 export function exitIfCtrlCIsUnhandled(): void {
   if (exitHandlers.size > 0) cleanUpOnSignal('SIGINT')
 }

@@ -8,7 +8,7 @@ export async function resultWithinTimeout<T>(promise: Promise<T>, timeoutMs: num
   }
 }
 
-/** Calls `onTimeout` once `renew` has not been called for `timeoutMs`. It follows the real time, also beside simulated hosts. */
+/** Calls `onTimeout` after `timeoutMs`. Each call of `renew` restarts the timer. Uses real time, even in a simulation. */
 export function startRenewableTimer(timeoutMs: number, onTimeout: () => void) {
   let timer: NodeJS.Timeout | undefined = setTimeout(onTimeout, timeoutMs)
   return {

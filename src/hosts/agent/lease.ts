@@ -40,12 +40,12 @@ export interface LeaseStatus {
   readonly upSeconds?: number
   /** True if the host has rebooted between two heartbeats of this lease. */
   readonly hasRebooted?: true
-  /** One line of JSON that describes the lease holder. Empty for epoch 0. */
+  /** One line of JSON that describes who holds the lock. Empty if the host was never locked. */
   readonly record: string
   /** One line of JSON that says how the lease ended. Absent until the lease is released. */
   readonly ended?: string
   readonly writeError?: string
-  /** True if the host's disk is or was full, so that it keeps runbook's files in memory. */
+  /** True if the host keeps runbook's files (locks and job results) in memory, because its disk is or was full. */
   readonly isInMemory?: true
   /** True if the lock request was resent after a lost connection, so the host may have received it twice. */
   readonly again?: true

@@ -1,7 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { quote } from '../../plan/quote.ts'
 
-/** Joins scripts and drops their indentation, since each connection sends them. */
+/** Joins shell scripts and removes their indentation. The scripts are sent over every SSH connection, so their size matters. */
 const compact = (...scripts: readonly string[]): string => `${scripts.join('\n').replaceAll(/^ +/gm, '')}\n`
 
 /** Shell functions for read-only queries and host locks. Sent first to every new remote shell. */

@@ -4,7 +4,10 @@ import type ssh2 from 'ssh2'
 /** ssh2's published types do not know this name yet. */
 const POST_QUANTUM_KEX = 'mlkem768x25519-sha256' as ssh2.KexAlgorithm
 
-/** True unless Node.js was built with an OpenSSL older than 3.5, as some distributions do. ssh2 makes the same test, and throws if it is told to offer more. */
+/**
+ * True if Node.js supports the post-quantum key exchange. Some distributions build Node.js with an OpenSSL older than 3.5, which
+ * lacks it. ssh2 runs the same test, and throws if we ask it to offer an unsupported algorithm.
+ */
 export function hasPostQuantumKex(): boolean {
   try {
     crypto.generateKeyPairSync('ml-kem-768')

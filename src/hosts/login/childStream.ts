@@ -1,7 +1,10 @@
 import { Duplex, type Readable, type Writable } from 'node:stream'
 import type { ReadableWritablePair } from 'node:stream/web'
 
-/** Joins a process's input and output into one stream. Its errors are ignored, since the process's exit reports a failure. */
+/**
+ * Combines a child process's stdin and stdout into one stream. Stream errors are ignored, because the caller learns of a failure
+ * when the process exits.
+ */
 export function joinStdio({
   stdin,
   stdout,
@@ -10,7 +13,7 @@ export function joinStdio({
   readonly stdout: Readable
 }): Duplex {
   stdin.on('error', () => undefined)
-  // Node documents such a pair, but its published types allow only web streams in it.
+  // Node documents that `Duplex.from` accepts a pair of Node streams, but its type definitions allow only web streams.
   const pair = { readable: stdout, writable: stdin } as unknown as ReadableWritablePair
   return Duplex.from(pair).on('error', () => undefined)
 }

@@ -122,7 +122,7 @@ async function logIn(
         silentAddresses?.add(where)
         fail(connectTimeoutError({ ...attempt(), connectTimeoutSeconds: seconds }))
       }
-      // A busy process sees its timers before its sockets.
+      // If the event loop was blocked, the timer fires before a pending 'connect' event. `setImmediate` lets that event go first.
       timer = setTimeout(() => setImmediate(giveUp), seconds * 1000)
     }
     if (net.isIP(route.address)) shortenTcpTimeout()
@@ -130,8 +130,9 @@ async function logIn(
     client.on('handshake', () => {
       if (phase === 'banner') enterPhase('auth')
     })
-    // sshd holds back the first channel until its list of host keys is acknowledged, which Linux delays by 40 ms unless it has
-    // something to send. A host with one key gets no request to prove the others, so it gets one that has no effect.
+    // Avoids a 40 ms delay per login. sshd does not confirm the first channel until our side has sent the TCP ACK for sshd's list
+    // of host keys, and Linux delays that ACK unless it has data to send. ssh2 replies to the list only if the host has several
+    // keys, so we send a request that has no effect.
     client.on('hostkeys', () => socket.writable && client.unforwardIn('localhost', 0))
     client.on('banner', text => (notice += text))
     client.on('error', error => {

@@ -126,7 +126,7 @@ async function startMasterProcess(
   restartTimer()
   const args = [...buildMasterArgs(host, options, context), ...extraArgs, '-N', '-f']
   const address = stripIpv6Brackets(host.address)
-  // A file, because a master in the background would keep a pipe open.
+  // Send stderr to a file instead of a pipe. `ssh` keeps running in the background, so a pipe would never close.
   const stderrFile = privateFolder.file('e')
   const stderrFd = openSync(stderrFile, 'w', 0o600)
   const stdio: StdioOptions = ['ignore', 'ignore', stderrFd]

@@ -10,11 +10,11 @@ export interface MasterExit {
   readonly where: string
   /** The exit code of `ssh`, or the reason why `ssh` could not be started. */
   readonly code: number | string
-  /** True if runbook killed `ssh` after the timeout. */
+  /** True if `ssh` did not log in before the timeout, so that runbook killed it. */
   readonly late: boolean
   /** The output of `ssh -v`. */
   readonly log: string
-  /** The error output of `ssh`. The server's notices are there, and not in the log. */
+  /** The stderr of `ssh`. Messages from the server, such as a login banner, appear here and not in `log`. */
   readonly stderr?: string
   readonly seconds: number
 }
@@ -48,7 +48,7 @@ export function explainMasterFailure(exit: MasterExit): Unreachable {
   }
   const wasDropped = /kex_exchange_identification|Connection (closed|reset) by/.test(errorText)
   if (wasDropped && !/debug1: Authenticating to/.test(log)) return droppedBeforeBannerError(host, where, log)
-  // PAM hangs up on an account that has expired or may not log in, after it has sent its reason.
+  // If an account has expired or may not log in, the server (PAM) sends the reason and then disconnects. Quote that reason.
   if (wasDropped)
     return unreachable(
       'connect',
@@ -62,7 +62,10 @@ export function explainMasterFailure(exit: MasterExit): Unreachable {
   return unreachable('connect', `no connection: ${why}`, CONNECT_HELP.connect)
 }
 
-/** Lists the lines that `ssh` prints without `-v` too. The `ssh` of a jump host writes its own log to the error output. */
+/**
+ * Removes the debug lines from the output of `ssh -v`. This is needed for stderr too, because the `ssh` process for a jump host
+ * writes its debug log there.
+ */
 function listMessageLines(output: string): readonly string[] {
   const lines = output.split('\n').map(line => line.trim())
   return lines.filter(line => line !== '' && !VERBOSE_LINE.test(line))

@@ -21,9 +21,14 @@ export interface SshOptions extends ShellSetup {
   readonly hostKeys?: 'strict' | 'accept-new'
   /** Timeout for each phase of connecting: TCP connection, key exchange and authentication. */
   readonly connectTimeoutSeconds: number
-  /** A shorter timeout for the TCP connection of the built-in client, counted from the moment at which its address is known. */
+  /**
+   * A shorter timeout for opening the TCP connection, counted from the end of the DNS lookup. Ignored with the system's `ssh`.
+   */
   readonly tcpTimeoutSeconds?: number
-  /** Collects the addresses whose last connection has run into `tcpTimeoutSeconds`. Their next one gets half of that time. */
+  /**
+   * The addresses whose last connection attempt exceeded `tcpTimeoutSeconds`. The SSH client updates this set, and halves the
+   * timeout for the next attempt to such an address.
+   */
   readonly silentAddresses?: Set<string> | undefined
   /** How long to keep reconnecting after a lost connection. Defaults to 60. */
   readonly reconnectSeconds?: number

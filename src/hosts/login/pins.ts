@@ -29,7 +29,10 @@ export function checkPinnedHostKey(
   )
 }
 
-/** `verify_host_key` in OpenSSH's sshconnect.c prints one of the two. A certificate's fingerprint is that of its key. */
+/**
+ * Matches the line in which `ssh -v` logs the server's host key or certificate (see `verify_host_key` in OpenSSH's sshconnect.c).
+ * For a certificate, the logged fingerprint is that of the certified key.
+ */
 const HOST_KEY_LINE = /^debug1: Server host (?:key|certificate): (\S+) ([^\s,]+)/m
 
 /** Extracts the host key from the output of `ssh -v`. For a certificate, returns the underlying key. */

@@ -26,7 +26,10 @@ export interface ConnectAttempt {
 
 const MAX_NOTICE_CHARS = 300
 
-/** Quotes the end of the server's notice: PAM's reason, such as the text of /run/nologin, follows any general banner. */
+/**
+ * Formats the text that the server showed during the login, for an error message. Keeps the end of a long text, because the
+ * reason for a refusal (such as the content of /run/nologin) comes after the general banner.
+ */
 export function quoteNotice({ notice = '' }: Pick<ConnectAttempt, 'notice'>): string {
   const text = notice.trim().replaceAll(/\s+/g, ' ').slice(-MAX_NOTICE_CHARS)
   return text === '' ? '' : `; the server said: "${text}"`

@@ -35,7 +35,8 @@ function appliesToAllHosts(line: string): boolean {
     case 'match':
     case 'hostname':
     case 'canonicalizehostname':
-    // A proxy setting never applies to all hosts: `ssh` does not use the proxy when the target is the proxy host itself.
+    // A proxy setting can differ between hosts even under `Host *`, because `ssh` skips the proxy when connecting to the proxy
+    // host.
     case 'proxyjump':
     case 'proxycommand':
       return false

@@ -5,7 +5,10 @@ import { type OutputSink, ShellLost } from './shell.ts'
 /** The longest delay that a timer takes: 24 days. */
 const NO_LIMIT_MS = 2 ** 31 - 1
 
-/** Runs a command on a new shell, outside the pool, which would repeat it after a lost connection. */
+/**
+ * Runs a command with its stdin, stdout and stderr connected to the given streams. Opens a new remote shell instead of using the
+ * shell pool, because the pool would run the command again after a lost connection.
+ */
 export async function attachToCommand(
   link: HostLink,
   argv: readonly string[],
@@ -24,7 +27,7 @@ export async function attachToCommand(
   const resume = (): void => shell.resume()
   const close = (): void => {
     shell.close()
-    // A paused channel never reports its end.
+    // A paused SSH channel never reports that it has closed, so unpause it.
     resume()
   }
   const statusById = new Map<number, readonly string[]>()

@@ -10,7 +10,10 @@ import type { ByteSource } from '../session.ts'
 export interface ShellSetup {
   /** Environment variables for all remote commands. These override the login environment. */
   readonly env?: CommandLine['env']
-  /** Shell code that keeps read-only commands from starting a service on the host. Its contract is in `base.sh`. */
+  /**
+   * Shell code that the host runs before read-only commands, so that a query cannot make systemd start a service as a side
+   * effect. The comment at the top of `base.sh` says how the code is called.
+   */
   readonly probeGuard?: string
 }
 
@@ -37,15 +40,15 @@ export type AgentCall =
       readonly call: 'paths'
       readonly id: number
       readonly seconds: number
-      /** The host computes checksums for this many of the first entries in `paths`. */
+      /** Number of paths, counted from the start of `paths`, for which the host computes a checksum. */
       readonly files: number
       readonly paths: readonly string[]
     }
-  /** Starts a job of one command, unless the host has already started a command with this name. */
+  /** Starts one command as a background job. Does nothing if the host has already started a job with this name. */
   | ({ readonly call: 'job'; readonly id: number } & JobCommand)
-  /** Starts a job of several steps, which reports its progress. */
+  /** Starts a background job that runs several steps in order (a "sequence"), and streams the job's progress events. */
   | { readonly call: 'sequence'; readonly name: string; readonly steps: readonly RunnerCall[] }
-  /** Keeps a sequence from beginning anything more, and prints its log. */
+  /** Stops a multi-step job (a "sequence") from starting any further command, and prints the job's log. */
   | { readonly call: 'recall'; readonly id: number; readonly name: string }
   /** Streams a job's output from the given byte offsets. `delays` lists the seconds to wait between polls. */
   | {
@@ -74,7 +77,7 @@ export type AgentCall =
       readonly from: number
       readonly blocks: number
     }
-  /** Runs a command whose standard input is `bytes`. It is a shell's last call. */
+  /** Runs a command with `bytes` as its stdin. The remote shell accepts no further calls afterwards. */
   | {
       readonly call: 'attach'
       readonly id: number
@@ -97,10 +100,13 @@ export const DATA_BYTES = 16_384
 /** Block size for chunked file transfers. Chunks start at multiples of this size. */
 export const BLOCK_BYTES = 65_536
 
-/** The words with which a host reports on a job. */
+/** The status words that a host prints when runbook polls a background job. */
 export const JOB = { exited: 'rc', timedOut: 'late', lost: 'gone', notSeenYet: 'wait', unstarted: 'none' }
 
-/** The name of the script that undoes a drill's fault. It starts even on a disk that the fault has filled. */
+/**
+ * Name of the script that undoes the failure that a disaster-recovery drill has injected. The failure may be a full disk, so the
+ * host starts this script even if it cannot write the job's usual files.
+ */
 const DRILL_UNDO = 'runbook-drill-undo'
 
 export function fenceCalls(fence: Fence | undefined): AgentCall[] {

@@ -87,10 +87,13 @@ export function appendNote(stderr: string, note: string): string {
   return `${stderr}${stderr === '' || stderr.endsWith('\n') ? '' : '\n'}runbook: ${note}\n`
 }
 
-/** Each line of a command's output is a record of the journal, so only so many at the start and at the end are passed on. */
+/** Every output line of a command is written to the run's journal. To limit its size, we keep only the first and last lines. */
 const FIRST_LINES = 10_000
 const LAST_LINES = 1_000
-/** A host's note of a gap in the output. It follows the start of a line, which may be half a secret. */
+/**
+ * Matches the notice that a host inserts where it has dropped part of a long output. The text before the notice is a truncated
+ * line, which could hold half a secret that masking would miss, so that text is discarded.
+ */
 const GAP_NOTE = /\[runbook: \d+ bytes left out\]$/
 
 function createLineLimiter(onLine: (text: string) => void) {

@@ -2,7 +2,10 @@ import type { Exit } from '../../plan/exit.ts'
 import type { HttpResponse } from '../../plan/shortcut.ts'
 import type { CommandLine } from '../commandLine.ts'
 
-/** Timeout of a curl call that combines several queries, for every `URLS_PER_TIMEOUT`. After a timeout, each query runs separately. */
+/**
+ * A curl call that combines several queries gets this much time for every `URLS_PER_TIMEOUT` URLs. If the call times out, each
+ * query is run separately.
+ */
 const SHORTCUT_SECONDS = 5
 const URLS_PER_TIMEOUT = 50
 

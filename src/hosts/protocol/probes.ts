@@ -25,7 +25,7 @@ interface CallGroup {
   readonly split: (exits: readonly Exit[]) => readonly (Exit | undefined)[]
 }
 
-/** A combined curl call prints the answers to many queries. */
+/** Output limit of a curl call that combines many queries. It is higher than the usual limit, which is meant for one query. */
 const MAX_JOINT_BYTES = 16 * MAX_OUTPUT_BYTES
 const KILLED_CODE = 137
 const UNANSWERED: Exit = { code: undefined, stdout: '', stderr: '' }

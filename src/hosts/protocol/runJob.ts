@@ -15,7 +15,7 @@ const FIRST_POLL_SECONDS = [0.005, 0.01, 0.02, 0.04, 0.08, 0.15, 0.3]
 const POLL_SECONDS = 0.25
 /** Timeout for starting a job. Allows for a hung systemd, which delays the start by up to 50 seconds. */
 export const JOB_START_TIMEOUT_MS = 60_000
-/** Time that a host gets to stop a job whose limit has struck. */
+/** After a job has exceeded its timeout, how long we wait for the host to kill the job. */
 const STOP_GRACE_MS = 60_000
 
 const NOTES = {
@@ -45,7 +45,7 @@ interface TrackedJob {
   /** True once the host has confirmed that the job started. Until then, every poll asks the host to start the job. */
   isStarted: boolean
   firstSentAt?: Timestamp
-  /** How often the command was sent, apart from the times after which the host has said that it had not started. */
+  /** Number of times the command was sent. Reset to 0 whenever the host confirms that it has not started the command. */
   sendCount: number
   pollCount: number
 }
@@ -112,7 +112,9 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
         break
       default:
         job.isStarted = true
-        // Only the host knows when a limit that renews has struck. A process that waits for a dead disk survives that.
+        // Some timeouts restart whenever the command makes progress, so we rely on the host to report ('late') that the time is
+        // up.
+        // Limit our wait from then on, because a process that is stuck on a dead disk cannot be killed.
         if (code === 'late') deadline = Math.min(deadline, performance.now() + STOP_GRACE_MS)
     }
     if (performance.now() > deadline) {

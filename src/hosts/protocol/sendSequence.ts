@@ -10,11 +10,15 @@ import { JOB_START_TIMEOUT_MS } from './runJob.ts'
 import { buildRunnerCalls, type SequenceEventWord } from './sequenceCalls.ts'
 import type { SequenceReceiver, Shell } from './shell.ts'
 
-/** A runner begins no step after ten seconds, and hands a slow command over. So only the last step's checks can take long. */
+/**
+ * Timeout for a job that runs several steps. It need not grow with the number of steps: the host starts no new step after ten
+ * seconds, and stops reporting at a slow command, which we then poll separately. So only the last step's checks can take long.
+ */
 const SEQUENCE_TIMEOUT_MS = JOB_START_TIMEOUT_MS + RESPONSE_GRACE_MS
 
 /**
- * Sends a sequence in one message, and never again. After a lost connection, it asks the host how far the sequence has got.
+ * Sends several steps to a host in one message, to run as one job (a "sequence"). The steps are never sent twice: after a lost
+ * connection, we read the job's log from the host to learn which steps have run.
  * @throws Unreachable, Fenced
  */
 export async function sendSequence(
@@ -25,7 +29,7 @@ export async function sendSequence(
   const { name, steps, fence, stop } = sequence
   const parser = createSequenceParser(sequence)
   let sentAt: Timestamp | undefined
-  // If the host cannot be told, the connection of the sequence is lost as well.
+  // Ignore a failure to send the stop request. It means that the connection is lost, which the call below notices too.
   const interrupt = (): void => void link.use(shell => recallSequence(shell, name)).catch(() => undefined)
   stop?.addEventListener('abort', interrupt)
   try {
@@ -61,7 +65,10 @@ export async function recallSequence(shell: Shell, name: string, fence?: Fence):
 
 const BATCH_MS = 50
 
-/** Passes reports on in batches. Recording and showing each step as it arrives costs 200 steps some 150 ms of processor time more. */
+/**
+ * Buffers a host's progress events and delivers them in batches. Logging and displaying each event as it arrives would take about
+ * 150 ms more CPU time per 200 steps.
+ */
 function batchReports(receiver: SequenceReceiver): SequenceReceiver & { readonly flush: () => void } {
   const reports: (() => void)[] = []
   let timer: NodeJS.Timeout | undefined
@@ -82,7 +89,7 @@ function batchReports(receiver: SequenceReceiver): SequenceReceiver & { readonly
 const HALT_PHASES = ['start', 'look', 'effect', 'goal', 'fenced'] as const
 
 interface SequenceParser extends SequenceReceiver {
-  /** The first step that has not ended. */
+  /** Returns the index of the first step that has not finished. */
   index(): number
   phase(): (typeof HALT_PHASES)[number] | 'running'
 }
@@ -92,7 +99,10 @@ const PATH_EXISTS_RESULT: Exit = { code: 0, stdout: 'there\n', stderr: '' }
 function createSequenceParser({ listener }: Sequence): SequenceParser {
   let step = 0
   let effect = 0
-  /** A runner says why it halts, unless it has handed a slow command over, or was killed. */
+  /**
+   * The phase of the current step. The host usually names the phase when it stops early. It does not if it stops at a slow
+   * command or is killed, so we also track the phase from the progress events.
+   */
   let phase: ReturnType<SequenceParser['phase']> = 'look'
   let answers: (() => Exit)[] = []
   const createOutput = () => createJobOutput((stream, text) => listener.line(step, stream, text))

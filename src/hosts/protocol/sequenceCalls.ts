@@ -7,10 +7,18 @@ import {
 } from '../sequence.ts'
 import type { CommandLine } from '../commandLine.ts'
 
-/** The purpose of a check: 'needs' is a precondition, 'goal' detects work already done, 'after' verifies a change. */
+/**
+ * Why a check runs:
+ * - 'needs': it is a precondition of the step
+ * - 'goal': it runs before the step's commands, which are skipped if the host is already in the desired state
+ * - 'after': it runs after the step's commands, to verify that they worked
+ */
 export type CheckRole = 'needs' | 'goal' | 'after'
 
-/** The calls that a job's runner works through. It answers with a stream of progress events, not once per call. */
+/**
+ * The shell function calls that make up a multi-step job. The host does not reply to each call. Instead, it prints a stream of
+ * progress events.
+ */
 export type RunnerCall =
   | { readonly call: 'step' }
   /** Checks whether a path exists, without starting a process. */
@@ -34,11 +42,11 @@ export type RunnerCall =
       readonly line: CommandLine
     }
   /**
-   * Tells the host that all checks of a step have been sent and that the step's commands follow.
-   * `always` is set if the step has no checks that could show the commands to be unnecessary.
+   * Separates a step's checks from its commands. At this point, the host decides from the check results whether to run the
+   * commands. `always` is set if the step has no checks of the desired state, so that the commands always run.
    */
   | { readonly call: 'act'; readonly always?: true }
-  /** Makes the runner hand the next command over if it prints anything. */
+  /** If the next command prints anything, the host stops the job there, so that runbook can inspect the output for errors. */
   | { readonly call: 'silent' }
   | ({ readonly call: 'effect' } & JobCommand)
   | { readonly call: 'put'; readonly path: string; readonly mode: string; readonly bytes: Uint8Array }
@@ -46,17 +54,18 @@ export type RunnerCall =
 export interface JobCommand {
   readonly name: string
   readonly seconds: number
-  /** True if the time limit begins anew while the command moves data. The host gets that as a plus sign before the seconds. */
+  /** True if the timeout restarts as long as the command keeps reading or writing data. Sent to the host as `+SECONDS`. */
   readonly renews?: boolean
   readonly line: CommandLine
 }
 
 /**
- * The progress events that a host prints while it runs a sequence of steps:
- * - `there`, `seen`, `noted`: a check passed (`seen` carries its stdout, `noted` its stderr).
+ * The progress events that a host prints while it runs several steps as one job:
+ * - `there`: a check found that a path exists.
+ * - `seen`, `noted`: a check passed. Its stdout follows `seen`, and its stderr follows `noted`.
  * - `already`, `begun`, `done`: a step needed no change, started, or finished.
- * - `out`, `err`, `ended`: the output and exit of one command.
- * - `halt`: the sequence ends, with the phase of `SequenceStop`, or with `fenced` if the run has lost its lock.
+ * - `out`, `err`, `ended`: the stdout, stderr and exit code of a command.
+ * - `halt`: the job stops. The next word is a phase (see `SequenceStop`), or `fenced` if the run has lost the host's lock.
  */
 export type SequenceEventWord =
   | 'there'

@@ -30,10 +30,12 @@ export class ShellLost extends Error {
   }
 }
 
-/** Collects the status that the host prints at the end of each remote call, starting with the exit code. */
+/** Maps the id of each finished remote call to the status words that the host printed for it, such as the exit code. */
 type CallResults = Map<number, readonly string[]>
 
-/** Receives a host's reports on a running sequence: progress events, and the output that follows each event. */
+/**
+ * Listener for a host that runs several steps as one job. `tell` gets each progress event, and `hear` the output that follows it.
+ */
 export interface SequenceReceiver {
   tell(words: readonly string[]): void
   hear(bytes: Uint8Array): void
@@ -42,7 +44,10 @@ export interface SequenceReceiver {
 export type OutputSink = (id: number, stream: 'out' | 'err', bytes: Uint8Array) => void
 
 export interface Shell {
-  /** Sends calls and awaits the replies for the ids in `wanted`. A timeout closes the shell and returns 'late'. */
+  /**
+   * Sends calls to the remote shell, and waits until the calls whose ids are in `wanted` have finished. After `limitMs`, closes
+   * the shell and returns 'late'.
+   */
   ask(
     calls: readonly AgentCall[],
     wanted: readonly number[],
@@ -50,7 +55,7 @@ export interface Shell {
     limitMs: number,
     ends: CallResults,
   ): Promise<'done' | 'late'>
-  /** Sends a sequence in one message and waits until the sequence has ended. @throws ShellLost */
+  /** Sends a multi-step job in one message, and passes its progress to `receiver` until the job ends. @throws ShellLost */
   tell(calls: readonly AgentCall[], receiver: SequenceReceiver, limitMs: number): Promise<'done' | 'late'>
   /** True once the remote shell has answered the `hello` call. */
   readonly greeted: () => boolean
@@ -66,7 +71,7 @@ export interface Shell {
 type Stream = 'out' | 'err'
 
 interface PendingMessage {
-  /** For each stream, the ids of the calls that have not ended yet. */
+  /** The ids of the calls whose output is still incomplete, separately for stdout and stderr. */
   readonly missing: Readonly<Record<Stream, Set<number | 'sequence'>>>
   readonly ends: CallResults
   readonly sink: OutputSink

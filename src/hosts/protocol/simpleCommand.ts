@@ -1,6 +1,6 @@
 import type { CommandLine } from '../commandLine.ts'
 
-/** Programs that start no other, and that no shell has a variant of. */
+/** Programs that never start a child process, and that no shell replaces with a built-in command. */
 const CHILDLESS_PROGRAMS = new Set(
   'cat chgrp chmod chown cp hostname ln mkdir mv rm rmdir sha256sum touch'.split(' '),
 )
@@ -8,7 +8,10 @@ const CHILDLESS_PROGRAMS = new Set(
 /** Matches one program with literal arguments and an optional output redirection. */
 const SIMPLE_COMMAND = /^(\w+)( [\w./:=,@%+-]+)*( ?>>? ?[\w./:=,@%+-]+)?$/
 
-/** True if the command is a single process. It then needs neither a session nor a shell, which cost twice as much as it does. */
+/**
+ * True if the command runs as a single process. The host then skips `setsid` and `sh -c`, which together would cost twice as much
+ * as the command itself.
+ */
 export function isChildlessProgram({ argv }: CommandLine): boolean {
   const [program = '', flag, script = ''] = argv
   if (program === 'install') return flag === '-d'

@@ -6,7 +6,10 @@ import type { HostLink } from './link.ts'
 import { ceilToSeconds, RESPONSE_GRACE_MS } from './request.ts'
 import type { OutputSink } from './shell.ts'
 
-/** Near the longest time that a timer of Node allows. The host ends a command by then that no broken pipe has ended. */
+/**
+ * A timeout of 24 days, which is close to the maximum of a Node timer. Normally a broken pipe ends a command whose output we have
+ * stopped reading. If it does not, the host kills the command after this time.
+ */
 const LONGEST_MS = 24 * 86_400_000
 
 /** Runs a command on a shell of its own, and passes its standard output on as it comes. Gives up after `timeoutMs` without output. */
@@ -19,7 +22,7 @@ export function streamOutput(
 ): Promise<Exit> {
   let hasBegun = false
   return link.use(async shell => {
-    // The link repeats a task after a lost connection, which would write the first bytes twice.
+    // `link.use` calls this function again after a lost connection. Rerunning the command would duplicate the output so far.
     if (hasBegun || output.destroyed)
       return { code: undefined, stdout: '', stderr: 'the connection was lost meanwhile' }
     let stallTimer: NodeJS.Timeout | undefined
@@ -27,7 +30,7 @@ export function streamOutput(
     const stalled = new Promise<'stalled'>(
       resolve => (stallTimer = setTimeout(resolve, timeoutMs, 'stalled')),
     )
-    // A host that hangs never confirms the end of the channel.
+    // Stop waiting as soon as the caller closes `output`. A frozen host would never confirm that the SSH channel is closed.
     const unwanted = new Promise<void>(resolve => output.once('close', resolve))
     const errorLines = onErrorLine && createLineSplitter(onErrorLine)
     const sink: OutputSink = (_, stream, bytes) => {
