@@ -1,22 +1,29 @@
-// Caches the hosts' answers during one inspection ("look") of a `repair`, for its diagnosis, its forecasts and its next plan.
-// The inspection ends before the hosts are locked, so that locking and the steps use fresh answers.
+// `runbook repair` works in rounds. Each round inspects the hosts (a "look"), diagnoses the problem and plans a fix. This file
+// caches the query results during one inspection. The cache is dropped before the hosts are locked, so the steps get fresh
+// results.
 import type { LeaseStatus } from '../hosts/agent/lease.ts'
 import type { Exit } from '../plan/exit.ts'
 import type { HostName, Json } from '../plan/step.ts'
 
-/** How long an unresponsive machine or export is remembered, even across inspections. Detecting one costs a full timeout. */
+/**
+ * How long we remember that a machine or a network share did not respond. Finding that out again would take a full timeout, so
+ * this result is kept even after the other cached results are dropped.
+ */
 const SILENCE_VALID_MS = 20_000
 
 interface Look {
   readonly answers: Map<string, Json>
-  /** Command results by host and command. Separate from `answers`: queries may share a command, and a failed one has no answer. */
+  /**
+   * The raw result of each command, by host and command line. The parsed `answers` are not enough, because several queries can
+   * share one command, and a failed command has no parsed answer.
+   */
   readonly exits: Map<string, Exit>
-  /** The state of each host's lock when it was first asked. */
+  /** The state of each host's lock, as first read during this inspection of the hosts. */
   readonly leases: Map<HostName, LeaseStatus>
 }
 
 export class AnswerMemory {
-  /** The addresses that have accepted no connection. They are still asked in each inspection, but get less time. */
+  /** The addresses to which a TCP connection has timed out. We still try them each time, but with a shorter timeout. */
   readonly silentAddresses = new Set<string>()
   #look: Look | undefined
   readonly #silences = new Map<string, { readonly answer: unknown; readonly untilMs: number }>()
@@ -38,7 +45,7 @@ export class AnswerMemory {
     this.#silences.clear()
   }
 
-  /** The cache of the current inspection. Undefined between inspections. */
+  /** The results cached since `beginLook()`, or undefined after `endLook()`. */
   get look(): Omit<Look, 'answers'> | undefined {
     return this.#look
   }
@@ -58,7 +65,10 @@ export class AnswerMemory {
     if (this.#look && isSilence) this.#noteSilence(key, answer)
   }
 
-  /** Calls `ask`, unless a recent call with this key found the target unresponsive. Waits for a call that is still pending. */
+  /**
+   * Calls `ask` to contact a server. If a recent call with the same key found the server unresponsive, returns that result
+   * instead, to avoid another timeout. If that earlier call is still in progress, waits for it first.
+   */
   async askOnce<Answer extends { readonly isSilent: boolean }>(key: string, ask: () => Promise<Answer>) {
     const earlier = await (this.recallSilence(key) as Promise<Answer> | undefined)?.catch(() => undefined)
     if (earlier?.isSilent) return earlier

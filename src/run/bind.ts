@@ -64,7 +64,10 @@ export async function resolveCommandPlaceholders(
   }
 }
 
-/** Like `bindValue`, but throws if a host's output would make a path point somewhere other than intended. */
+/**
+ * Resolves the placeholders in a command argument, like `bindValue`. The argument may be a path that includes a host's output.
+ * Throws if that output would redirect the path to an unintended place.
+ */
 export async function bindWord(word: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {
   if (typeof word === 'string' || !('join' in word)) return bindValue(word, runtime, readFact)
   const texts = await Promise.all(word.join.map(part => bindValue(part, runtime, readFact)))

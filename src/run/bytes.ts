@@ -1,26 +1,28 @@
 import type { Bytes } from './store.ts'
 
 /**
- * The stream pieces that may be freed early. V8 collects dead buffers only after 64 MB of them, and then marks the whole heap:
- * https://github.com/nodejs/node/issues/61967
- * So a piece's producer calls `handOver`, and its last reader calls `release`. If either does not, the garbage collector frees it.
+ * The stream chunks that may be freed without waiting for the garbage collector. V8 lets 64 MB of unused buffers pile up, and
+ * then runs a slow full collection: https://github.com/nodejs/node/issues/61967
+ * To avoid that, a chunk's producer calls `handOver`, and its last reader calls `release`. If either call is missing, the chunk
+ * is garbage-collected as usual.
  */
 const handedOver = new WeakSet<Uint8Array>()
 
 /**
- * Allows `release` to free a piece that its producer no longer uses. Slices of a larger buffer, such as Node's pool, are exempt.
+ * Declares that the producer of a stream chunk no longer uses it, so that `release` may free it. Has no effect on a slice of a
+ * larger buffer, such as Node's shared buffer pool.
  */
 export function handOver<Piece extends Uint8Array>(piece: Piece): Piece {
   if (piece.length === piece.buffer.byteLength) handedOver.add(piece)
   return piece
 }
 
-/** Frees a piece at once, if it was handed over. It is empty afterwards, and so is every view of it. */
+/** Frees a stream chunk immediately if it was passed to `handOver`. The chunk and all slices of it are empty afterwards. */
 export function release(piece: Uint8Array): void {
   if (handedOver.delete(piece)) (piece.buffer as ArrayBuffer).transfer(0)
 }
 
-/** Passes a stream through, and releases each piece when the reader asks for the next. The reader must not keep pieces. */
+/** Passes a stream through, and frees each chunk when the consumer asks for the next chunk. The consumer must not keep chunks. */
 export async function* releaseBehind(bytes: Bytes): Bytes {
   for await (const piece of bytes) {
     yield piece
@@ -34,7 +36,7 @@ const NO_BYTES: Uint8Array = new Uint8Array()
 export function createReader(bytes: Bytes) {
   const iterator = bytes[Symbol.asyncIterator]()
   let unread = NO_BYTES
-  /** The piece that `unread` belongs to, as long as no caller has got a view of it. */
+  /** The current chunk of the stream, if it is safe to free. Undefined once we have returned a slice of the chunk to a caller. */
   let unshared: Uint8Array | undefined
   const isAtEnd = async (): Promise<boolean> => {
     while (unread.length === 0) {
@@ -51,7 +53,7 @@ export function createReader(bytes: Bytes) {
     unshared = undefined
     return piece
   }
-  /** Returns the bytes in the pieces in which they came, without copying them. */
+  /** Reads up to `count` bytes, and returns them as a list of the stream's own chunks, to avoid copying. */
   const listPieces = async (count: number): Promise<Uint8Array[]> => {
     const pieces: Uint8Array[] = []
     for (let left = count; left > 0 && !(await isAtEnd()); left -= pieces.at(-1)?.length ?? 0)
@@ -69,7 +71,10 @@ export function createReader(bytes: Bytes) {
       pieces.forEach(release)
       return joined
     },
-    /** Copies bytes into a buffer that the caller uses again and again. Returns the part of it that was filled. */
+    /**
+     * Reads bytes into `buffer`, so that the caller can reuse one buffer for a whole stream. Returns the filled part of the
+     * buffer.
+     */
     async fill(buffer: Uint8Array): Promise<Uint8Array> {
       let filled = 0
       while (filled < buffer.length && !(await isAtEnd())) {
@@ -93,7 +98,10 @@ export function createReader(bytes: Bytes) {
 
 export type ByteReader = ReturnType<typeof createReader>
 
-/** Regroups a stream into chunks of `size` bytes. Each chunk is held back until more data arrives or the stream ends cleanly. */
+/**
+ * Regroups a stream into chunks of `size` bytes. A chunk is yielded only after more data has arrived or the stream has ended
+ * cleanly. So if the stream fails at its end, as on a wrong checksum, the consumer never gets the last chunk.
+ */
 export async function* rechunk(bytes: Bytes, size: number): Bytes {
   const reader = createReader(bytes)
   try {

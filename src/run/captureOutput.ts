@@ -13,9 +13,14 @@ import { type Bytes, type StoredRecord, StoreError } from './store.ts'
 /** Backpressure: the host is paused once this many SSH packets await storing. Object mode avoids copying them into one buffer. */
 const BUFFERING = { objectMode: true, highWaterMark: 16 }
 const MAX_LOGGED_LINES = 100
-/** Lower bound of the size estimate. A bucket upload of this size needs parts of 64 MB, which fit in any machine's memory. */
+/**
+ * Lower bound for our estimate of a dump's size. At this size, an S3 upload needs parts of 64 MB, which fit in any machine's RAM.
+ */
 const MIN_ASSUMED_DUMP_BYTES = 500 * 1024 ** 3
-/** Upper bound, because a host's disks may be far larger than its dump. It needs parts of 600 MB, and allows a dump of 8 TiB. */
+/**
+ * Upper bound for our estimate of a dump's size, because a host's disks can hold far more than the dump. At this size, an S3
+ * upload uses parts of 600 MB, which are enough for a dump of up to 8 TiB.
+ */
 const MAX_ASSUMED_DUMP_BYTES = 5 * 1024 ** 4
 const DUMP_SIZE_SAFETY_FACTOR = 2
 
@@ -37,7 +42,10 @@ interface Capture extends WatchedStore {
 
 const isProgressLine = (text: string): boolean => text === WORKING_LINE || text.startsWith(STORE_ERROR_PREFIX)
 
-/** Streams a command's output into a store. A stop request aborts it at once, because services may be down until it ends. */
+/**
+ * Streams a command's output, such as a database dump, into the backup store. If the user stops the run, the upload is aborted
+ * immediately, because services may be down for as long as the upload runs.
+ */
 export async function captureOutput(
   { capture: command, as: name, timeoutSeconds }: Extract<Transfer, { capture: unknown }>,
   { session, store, meter, log, onErrorLine }: Capture,

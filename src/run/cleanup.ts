@@ -1,6 +1,7 @@
 /**
- * Runs the `rescue` and `always` steps of groups that a failure or a stop request has cut short. The journal gets the list of
- * these steps first, so a resume finishes the same cleanup. The scheduler runs the `always` steps of all other groups.
+ * Runs the `rescue` and `always` steps of step groups that ended early, because a step failed or the user stopped the run.
+ * The list of these steps is written to the journal first, so that a resumed run can finish them. If a group ends normally, the
+ * scheduler runs its `always` steps instead.
  */
 import { stepIdWithoutHost } from '../plan/stepId.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
@@ -20,7 +21,7 @@ export class Cleanup {
 
   constructor(recorder: Recorder, context: StepContext, options: ExecuteOptions) {
     this.recorder = recorder
-    // A stop request is one of the reasons for a cleanup, so it must not cancel the cleanup's waits and retries.
+    // `rescue` and `always` steps must work even after the user has stopped the run, so give them a signal that is never aborted.
     this.context = { ...context, stop: new AbortController().signal }
     this.options = options
   }
@@ -35,7 +36,9 @@ export class Cleanup {
     )
   }
 
-  /** Cleans up on these hosts, or on all. No step may be running. */
+  /**
+   * Runs the pending `rescue` and `always` steps on the given hosts, or on all hosts. Call this only while no step is running.
+   */
   async start(hosts?: readonly HostName[]): Promise<void> {
     const { run, record } = this.recorder
     const isChosen = (host: HostName) => (hosts?.includes(host) ?? true) && !this.mayHostBeBusy(host)
@@ -48,9 +51,11 @@ export class Cleanup {
   }
 
   /**
-   * Finishes the cleanup that began before this resume, then restarts the groups on the hosts that have not failed.
-   * Halts the run instead if the restart would repeat a request or an irreversible step, and the operator has not decided about it.
-   * @param assumed a step whose outcome the operator has just declared
+   * When a run is resumed, finishes the `rescue` and `always` steps that were interrupted. Then resets their step groups, so that
+   * the groups run again on the hosts that have not failed.
+   * Running a group again may repeat an HTTP request or an irreversible step. If the operator has not said whether to repeat such
+   * a step, the run halts instead.
+   * @param assumed the step that the operator has just declared done or not done, with `--assume`
    */
   async resume(assumed: StepId | undefined): Promise<void> {
     const { recorder } = this
@@ -61,7 +66,8 @@ export class Cleanup {
       const open = new Set(listStepsNeedingDecision(this.plan, recorder.run))
       return steps.filter(step => open.has(step)).map(({ id }) => id)
     }
-    // Collect the operator's decisions first, because they do not apply to requests that the remaining cleanup sends.
+    // Match the operator's repeat-or-skip decisions to steps now. The `rescue` and `always` steps below may send further HTTP
+    // requests, and the decisions must not apply to those requests.
     const decided = new Set(listToDecide(this.plan.steps).filter(id => decisions.has(id)))
     await this.runSteps(cleanup.steps)
     if (recorder.isHalted || this.options.onlyCleansUp) return
@@ -83,7 +89,10 @@ export class Cleanup {
     else recorder.isHalted = true
   }
 
-  /** Runs playbook steps in order. Each runs on its hosts in parallel, unless it takes a quorum member down. */
+  /**
+   * Runs the steps in plan order. Copies of one playbook step run on their hosts in parallel, unless they take a cluster member
+   * down.
+   */
   private async runSteps(ids: readonly StepId[]): Promise<void> {
     const wanted = new Set(ids)
     const rounds: [Step, ...Step[]][] = []
@@ -109,7 +118,10 @@ export class Cleanup {
     await runStep(step, before, context)
   }
 
-  /** True if the earlier steps of this `rescue` or `always` are done on the host. A `rescue` cannot run after its `always`. */
+  /**
+   * True if this `rescue` or `always` step may run now: the earlier steps of its block are done on this host, and no later step
+   * of the group is done. The second condition keeps a `rescue` step from running after the group's `always` steps.
+   */
   private isNextInItsCleanup(step: Step): boolean {
     const isDone = ({ id }: Step): boolean => this.recorder.run.steps.get(id)?.state === 'done'
     const groupCleanup =
@@ -120,7 +132,10 @@ export class Cleanup {
     return !isTooLate && groupCleanup.slice(0, index).filter(isInSameBlock).every(isDone)
   }
 
-  /** True if a command may still be running on the host. A command that timed out or was aborted has been killed. */
+  /**
+   * True if an earlier command may still be running on the host. Commands that timed out or were aborted do not count, because
+   * the host has killed them.
+   */
   private mayHostBeBusy(host: HostName, except?: Step): boolean {
     if (this.options.onlyCleansUp) return false
     return (this.stepsByHost.get(host) ?? []).some(step => {

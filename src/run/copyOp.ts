@@ -43,7 +43,8 @@ export async function runCopyOp(
     )
   const request = {
     ...op,
-    // Images are copied by a plan's step only during a cutover or a switch back to the old registry.
+    // A plan copies images only when clients are about to move to the target registry: in a migration, or when undoing a
+    // migration.
     isSwitch: true as const,
     copy: await resolveRegistryCredentials(op.copy, runtime, readFact),
     into: await resolveRegistryCredentials(op.into, runtime, readFact),

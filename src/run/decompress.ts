@@ -25,7 +25,7 @@ export async function decompressIfNeeded(
   }
   const compression = COMPRESSIONS.find(({ magic }) => head.subarray(0, magic.length).equals(magic))
   if (compression === undefined) return { wasCompressed: false, content: replay() }
-  // The callback can ignore an error, because whoever reads the content gets it too.
+  // Ignore errors in the callback, because the returned stream throws the same error to its reader.
   return {
     wasCompressed: true,
     content: pipeline(replay(), compression.createDecompressor(), () => undefined),

@@ -93,7 +93,7 @@ export type DrillEvent =
   | { readonly kind: 'declared'; readonly by: string; readonly detail: string }
   | { readonly kind: 'manual'; readonly phase: string; readonly by: string; readonly answer: Json }
   | { readonly kind: 'aborted'; readonly rule: string; readonly detail: string }
-  /** Lists the steps of a phase's plan, so that the journal can be read without the plan file. */
+  /** Lists the steps planned for one phase of the drill, so that the journal can be understood without the plan file. */
   | {
       readonly kind: 'planned'
       readonly phase: string

@@ -1,17 +1,18 @@
-/** Decides which `rescue` and `always` steps are due in a run that cannot go on. Pure. */
+/** Decides which `rescue` and `always` steps must run after a run has failed or was stopped. Has no side effects. */
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import type { Run } from './fold.ts'
 
 export interface DueCleanup {
-  /** The steps that are due and not done, in plan order. */
+  /** The `rescue` and `always` steps that still have to run, in plan order. */
   readonly steps: readonly Step[]
   /** The steps that a resume must repeat, because the cleanup undoes their work. */
   readonly repeat: readonly Step[]
 }
 
 /**
- * `always` steps are due on each host that started the group. `rescue` steps are due if the group also did not finish there.
- * A host that has only cleanup steps, such as a load balancer, counts as started if any host has started the group.
+ * A group's `always` steps must run on each host that started the group. Its `rescue` steps must run on each host that started
+ * the group but did not finish it. A host such as a load balancer may have nothing but `rescue` or `always` steps in the group.
+ * That host counts as having started the group as soon as any other host has.
  */
 export function findDueCleanup(
   plan: Plan,

@@ -2,7 +2,9 @@ import type { DurationSample } from '../plan/pace.ts'
 import type { Plan, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 
-/** Returns each step's actual duration divided by its estimate. Ignores skipped, retried and resumed steps. */
+/**
+ * Returns each step's actual duration divided by its estimate. Ignores steps that changed nothing, were retried or were resumed.
+ */
 export function measureStepDurations(plan: Plan, events: readonly Event[]): readonly DurationSample[] {
   const steps = new Map(plan.steps.map(step => [step.id, step]))
   const startTimes = new Map<StepId, number>()

@@ -55,14 +55,18 @@ export type Failure =
       readonly detail: string
       readonly aborted?: true
       readonly gone?: Gone
-      /** Set if an HTTP request has ended, so that only its effect on the server is unknown. */
+      /**
+       * Set if the operation is an HTTP request that is no longer in progress. We just do not know whether it changed the server.
+       */
       readonly hasEnded?: true
     })
 
 export const isKnownToHaveFailed = ({ why }: Failure): boolean =>
   ['exit', 'fatal-line', 'goal-not-met'].includes(why)
 
-/** How a run goes on after a failure: without the steps in `skips`, and with the `rescue` steps in `steps`. */
+/**
+ * How a run continues after a failure that `rescue` steps handle: it skips the steps in `skips`, and runs the steps in `steps`.
+ */
 export interface Rescue {
   readonly skips: readonly StepId[]
   readonly steps: readonly StepId[]
@@ -101,8 +105,8 @@ export type Event = { readonly at: string } & (
        */
       readonly by?: string
       /**
-       * Hosts that may have lost the record of a command with an unknown outcome, as after a reboot.
-       * Later resumes do not trust their records either.
+       * Hosts that may have forgotten whether they ran an interrupted command, for example because they rebooted. If the run is
+       * resumed again later, it still does not trust what these hosts report about its earlier commands.
        */
       readonly forgetful?: readonly HostName[]
       /** Hosts that are excluded from this run. */
@@ -111,31 +115,40 @@ export type Event = { readonly at: string } & (
       readonly only?: readonly string[]
       /** Quorums that are allowed to lose their majority, each with the operator's reason. */
       readonly overrides?: readonly { readonly quorum: string; readonly reason: string }[]
-      /** All checks that have been waived so far. */
+      /** The checks that the operator has chosen to skip, in this attempt of the run or in an earlier attempt. */
       readonly waivers?: readonly Waiver[]
     }
-  /** Written to the journal before a sequence of steps is sent to a host, so that a resume knows they may have started. */
+  /**
+   * Several steps are about to be sent to a host as one job (a "sequence"). This event is written first, so that a resumed run
+   * knows that any of these steps may have started.
+   */
   | {
       readonly kind: 'sent-ahead'
       readonly host: HostName
-      /** The name under which the host stores the sequence's log. Absent in journals of releases up to 0.7.0. */
+      /** The name of the job, under which the host stores the job's log. Absent in journals from runbook 0.7.0 and older. */
       readonly sequence?: string
       readonly steps: readonly { readonly step: StepId; readonly attempt: number }[]
     }
-  /** Lists the steps of a sequence that the host never started, because an earlier step did not finish. */
+  /** Several steps were sent to a host as one job, and that job has ended. Lists the steps that the host never started. */
   | { readonly kind: 'came-back'; readonly host: HostName; readonly steps: readonly StepId[] }
-  /** Lists the `rescue` and `always` steps that are due, and the steps that a resume has to `repeat` because of them. */
+  /**
+   * A step group has ended early. `steps` lists the `rescue` and `always` steps that run now. `repeat` lists the steps that a
+   * resumed run must run again, because the cleanup undoes their work.
+   */
   | {
       readonly kind: 'cleanup-started'
       readonly steps: readonly StepId[]
       readonly repeat: readonly StepId[]
     }
   /**
-   * A resume restarts the groups that were cleaned up, so these steps no longer count as done.
-   * The steps in `kept` are scheduled as usual, but do not repeat their work.
+   * A step group starts over, because it is retried or because the run was resumed after the group's cleanup. Its `steps` no
+   * longer count as done. The steps in `kept` are scheduled again too, but finish without repeating their work.
    */
   | { readonly kind: 'steps-reopened'; readonly steps: readonly StepId[]; readonly kept?: readonly StepId[] }
-  /** The list of a loop whose templates are `steps`. `finished` has the items' steps that a continued run does not repeat. */
+  /**
+   * A loop has read its list of `items` during the run. `steps` is the loop's body, which is copied for each item. `finished`
+   * lists the copies that an earlier run has already finished, and that `runbook resume --edited` does not repeat.
+   */
   | {
       readonly kind: 'items-listed'
       readonly step: StepId
@@ -150,7 +163,7 @@ export type Event = { readonly at: string } & (
       readonly op: number
       readonly host: HostName
       readonly shown: string
-      /** Number of earlier runs of this command that reported outdated values. */
+      /** Number of times this command has already run and exited with the code that asks for a retry with fresh input values. */
       readonly repeat?: number
     }
   | {
@@ -175,9 +188,12 @@ export type Event = { readonly at: string } & (
       readonly by: string
       readonly answer: Json
     }
-  /** An operator declared whether a step with an unknown outcome had completed. */
+  /** A step's outcome was unknown, and the operator (`by`) has declared whether the step completed (`done`). */
   | { readonly kind: 'assumed'; readonly step: StepId; readonly done: boolean; readonly by: string }
-  /** `lacks` is set if a cleanup step was skipped because it needs an output that no step registered. It names that output. */
+  /**
+   * A step has finished. If a `rescue` or `always` step was skipped because it needs an earlier step's output that was never
+   * saved, `lacks` is the name of that output.
+   */
   | {
       readonly kind: 'step-done'
       readonly step: StepId
@@ -194,7 +210,10 @@ export type Event = { readonly at: string } & (
   | {
       readonly kind: 'run-ended'
       readonly outcome: Outcome
-      /** Set if the outcome is 'failed' only because questions lack an answer, or because the operator cancelled a wait. */
+      /**
+       * Set if the outcome is 'failed' although nothing went wrong. 'waiting' means that a prompt got no answer, and 'stopped'
+       * means that the operator cancelled a wait.
+       */
       readonly shownAs?: 'waiting' | 'stopped'
       /** Steps that were not started because they would have broken a quorum. */
       readonly held?: readonly HeldStep[]

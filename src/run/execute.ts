@@ -97,7 +97,8 @@ function listHostsInDoubt({ steps }: Plan, run: Run): readonly HostName[] {
 }
 
 /**
- * Lists the hosts that an earlier resume found rebooted or otherwise unreliable. It locked them anew, so only the journal knows.
+ * Lists the hosts that may have forgotten this run's commands, for example after a reboot, according to an earlier resume. That
+ * resume replaced the hosts' locks, so the locks no longer show the problem and we read it from the journal.
  */
 function listForgetfulHosts(past: readonly Event[]): ReadonlySet<HostName> {
   return new Set(

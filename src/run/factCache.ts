@@ -13,8 +13,8 @@ export interface FactCache {
   isFresh(refs: readonly FactRef[]): boolean
   ask(refs: readonly FactRef[]): Promise<Observed>
   /**
-   * Caches the results of checks that ran inside a sequence of steps.
-   * The results are marked as outdated at once, because later steps of the sequence may have changed the host.
+   * Caches the results of checks that a host ran by itself, in a multi-step job. The results count as outdated right away,
+   * because later steps of that job may have changed the host.
    */
   store(answers: readonly { readonly ref: FactRef; readonly exit: Exit | undefined }[]): Facts
   /** Marks as stale the facts that a change on this host may affect. Call before and after each change. */
@@ -39,7 +39,10 @@ export function createFactCache(
    */
   const readInEpoch = new Map<string, number>()
   for (const ref of refs) if (observed.has(factKey(ref))) readInEpoch.set(factKey(ref), epochOf(ref))
-  /** Sequence number of each fact's latest query, so that a slow old answer does not replace a newer one. */
+  /**
+   * Calls of `ask` are numbered. For each cached result, this map stores the number of the call that produced it, so that a slow
+   * earlier call cannot overwrite the result of a later call.
+   */
   const queryNumbers = new Map<string, number>()
   let queryCount = 0
 

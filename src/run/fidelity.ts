@@ -37,7 +37,7 @@ export function compareRunWithPlan(
     if (event.kind !== 'op-started') continue
     const { step, op, host, shown } = event
     const key = effectKey({ step, op, host, shown })
-    // A resume reattaches to the job of the same attempt, which does not count as a repeat.
+    // A resumed run logs an interrupted command again, but only reattaches to it. So the same attempt number is not a repeat.
     const job = JSON.stringify([key, attempts.get(step), event.repeat])
     if (begun.has(key) && !jobs.has(job)) repeated += 1
     jobs.add(job)

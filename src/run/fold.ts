@@ -17,26 +17,29 @@ export interface StepRun {
   readonly open?: number
   /** True if any operation of any attempt may have reached a host. */
   readonly touched: boolean
-  /** Set if the step was sent in a sequence and the host has not reported on it. The step may have started. */
+  /**
+   * Set if the step was sent to its host as part of a multi-step job, and the host has not reported on the step yet. The step may
+   * have started.
+   */
   readonly sent?: true
   /**
-   * The previous step in the same sequence, as 'id.attempt'. For the first step, the name of the sequence.
-   * Cleared once the host confirms this step's progress.
+   * For a step that was sent in a multi-step job: the job's previous step, as 'id.attempt'. For the job's first step, this is the
+   * job's name instead. Cleared once the host reports on this step.
    */
   readonly previousInSequence?: string
-  /** Set when a resume restarts the step's group, and cleared when the step starts again. */
+  /** Set when the step's group starts over, after a retry or a resume. Cleared when the step starts again. */
   readonly reopened?: true
-  /** Set on a reopened step that the operator has chosen not to repeat. */
+  /** Set if the step's group has started over, but the operator has chosen not to repeat this step. */
   readonly kept?: true
   readonly how?: StepResult
-  /** The output that a skipped cleanup step would have needed. */
+  /** Set if a `rescue` or `always` step was skipped because it needs an output that no earlier step saved. Names that output. */
   readonly lacks?: string
-  /** Set if the operator chose to skip the step. */
+  /** Set if the step was skipped, either at the operator's request or because an earlier step of its group failed. */
   readonly skipped?: true
   readonly startedAt?: string
   readonly endedAt?: string
   readonly failure?: Failure
-  /** Set on a step that has failed, and that counts as done because the `rescue` steps in `by` take over. */
+  /** Set if the step failed, but the run continues with the `rescue` steps in `by`. The failed step then counts as done. */
   readonly rescued?: { readonly failure: Failure; readonly by: readonly StepId[] }
 }
 
@@ -46,14 +49,21 @@ export interface Run {
   readonly plan: Digest
   readonly steps: ReadonlyMap<StepId, StepRun>
   readonly outcome?: Outcome
-  /** Steps that were held back to protect a quorum when the run ended. */
+  /** Steps that had not started when the run ended, because they would have broken a cluster's quorum. */
   readonly held?: readonly HeldStep[]
-  /** The steps of the cleanups that have started, and the steps to repeat. Cleared when a resume restarts their groups. */
+  /**
+   * Set once a step group has ended early. `steps` lists the `rescue` and `always` steps to run, and `repeat` lists the steps
+   * that a resumed run must run again. Cleared when the resumed run starts those groups over.
+   */
   readonly cleanup?: { readonly steps: readonly StepId[]; readonly repeat: readonly StepId[] }
-  /** The last answer to each step's question. It outlasts failures and resumes, but not a cleanup of the step's group. */
+  /**
+   * The operator's last answer to each step's prompt. It is kept across failures and resumes, until the step's group starts over.
+   */
   readonly answers?: ReadonlyMap<StepId, EventOfKind<'answered'>>
   readonly lists?: Lists
-  /** The steps that a rescued failure leaves out, and the `rescue` steps that it makes due. */
+  /**
+   * After a failure that `rescue` steps handle, the group's remaining steps map to 'skip', and its `rescue` steps map to 'run'.
+   */
   readonly detours?: ReadonlyMap<StepId, 'skip' | 'run'>
 }
 
@@ -77,7 +87,7 @@ export function applyEvent(run: Run, event: Event): Run {
   return advanceRun(run, event, copySteps)
 }
 
-/** Returns the plan with a step for each item that these events have listed. */
+/** Some loops read their list of items during the run. Returns the plan with the steps for all items that the journal lists. */
 export function withItemsOfJournal(plan: Plan, events: readonly Event[]): Plan {
   if (!events.some(({ kind }) => kind === 'items-listed')) return plan
   return withListedItems(plan, applyEvents(createRunState('', plan, planDigest(plan)), events).lists)
@@ -136,7 +146,10 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
   }
 }
 
-/** A run that was killed during a cleanup keeps its failures, so that the resume ends as the run would have ended. */
+/**
+ * Resets the steps' states at the start of a resume. If runbook was killed while it ran `rescue` or `always` steps, the failed
+ * steps stay failed, so that the resumed run ends in the same way as the killed run would have.
+ */
 function resetStepsForResume({ outcome, held: _held, ...run }: Run, steps: StepMap): Run {
   const wasKilledDuringCleanup = run.cleanup !== undefined && outcome === undefined
   for (const [id, step] of steps) {
@@ -162,7 +175,7 @@ function keepPlaceInHostQueue({ previousInSequence }: StepRun, newState: StepRun
   return previousInSequence === undefined ? newState : { ...newState, previousInSequence }
 }
 
-/** Steps that begin again ask their questions and read their lists again. */
+/** Forgets the prompt answers, loop items and skip decisions of steps that are about to run again. */
 function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
   const without = <T>(map: ReadonlyMap<StepId, T>): ReadonlyMap<StepId, T> => {
     if (!ids.some(id => map.has(id))) return map
@@ -179,7 +192,10 @@ function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
   }
 }
 
-/** If a group has begun again, the items that are still in the list keep their attempts, and the others are dropped. */
+/**
+ * Adds the steps for the items that a loop has just read. If the loop is running for a second time, items that are still in the
+ * list keep their attempt counts, and the steps of all other items are removed.
+ */
 function addItems(run: Run, event: EventOfKind<'items-listed'>, steps: StepMap): Run {
   const { reopened } = getStepAndAssertState(run, event.step, event, ['waiting'])
   if (run.lists?.has(event.step)) throw new Error(`the items of ${event.step} are listed already`)
@@ -256,7 +272,8 @@ function resetStepThatHostNeverStarted(queuedStep: StepRun): StepRun {
   const { sent: _wasSentInSequence, previousInSequence: _positionInSequence, ...step } = queuedStep
   const didResumePresumeAnAttempt = step.state === 'in-doubt'
   if (!didResumePresumeAnAttempt) return step
-  // Job names contain the attempt number, so the retry will use the same job names.
+  // The resume counted an attempt that never happened, so take it back. Job names contain the attempt number, so the next attempt
+  // will reuse the same job names.
   const realAttempts = step.attempt - 1
   const mayHaveChangedHost = realAttempts > 0
   return { ...NOT_STARTED, attempt: realAttempts, touched: mayHaveChangedHost }
@@ -280,7 +297,7 @@ function advanceStep(
         attempt: event.attempt,
         ended: isResumed ? step.ended : [],
         ...(isResumed && step.open !== undefined && { open: step.open }),
-        // A step sent in a sequence is already running on the host.
+        // If the step was sent as part of a multi-step job, the host is already running its first operation.
         ...(step.sent && { open: FIRST_OP }),
         touched: step.touched || step.sent === true,
         startedAt: step.startedAt ?? event.at,
@@ -300,8 +317,8 @@ function advanceStep(
     }
     case 'answered': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
-      // If the operator answers "no", leave the question unfinished, so that a resume asks it again.
-      // The same goes for "skip", so that a resume never continues with the work of a skipped step.
+      // If the operator answers "no", leave the prompt unfinished, so that a resumed run asks again. Do the same for "skip", so
+      // that a resumed run never goes on to the commands of a skipped step.
       return event.answer === false || event.answer === 'skip'
         ? step
         : { ...step, ended: [...step.ended, event.op] }
@@ -333,7 +350,7 @@ function advanceStep(
         return { ...keepOnlySettledProgress(step), state: 'done', how: 'changed', rescued, endedAt: event.at }
       }
       const state = doesFailureLeaveStepOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
-      // If the run lost the host's lock ('fenced'), the host rejected the operation, so it is not running.
+      // 'fenced' means that the host rejected the operation because this run has lost its lock. So the operation is not running.
       let before = step
       if (event.failure.why === 'fenced') before = keepOnlySettledProgress(step)
       else if (step.sent && state === 'in-doubt') before = presumeHostStartedQueuedStep(step)
@@ -367,14 +384,17 @@ function keepOnlySettledProgress(step: StepRun, succeededOps: readonly number[] 
   }
 }
 
-/** The `help` text of a step that a stop request cancelled. In a journal, this text is the only sign of such a cancellation. */
+/** The `help` text of a step that was cancelled because the user stopped the run. Nothing else in a journal marks such a step. */
 export const STOP_HELP = 'resume'
 
-/** True if the step ended only because the run was asked to stop. */
+/** True if the step did not really fail, but was cancelled because the user stopped the run. */
 export const isStopFailure = (failure: Failure): boolean =>
   failure.why === 'interrupted' && failure.help === STOP_HELP
 
-/** True if the run has stopped only for unanswered prompts. Their groups are not cleaned up, since a resume brings the answer. */
+/**
+ * True if the run's only failures are prompts that got no answer. We then skip the `rescue` and `always` steps, because the user
+ * can resume the run with an answer.
+ */
 export function isWaitingForAnswer({ steps }: Run): boolean {
   const failures = [...steps.values()].flatMap(({ failure }) => failure ?? [])
   return failures.length > 0 && failures.every(failure => 'unanswered' in failure)
@@ -401,6 +421,6 @@ function getStepAndAssertState(run: Run, id: StepId, event: Event, states: reado
   return step
 }
 
-/** True if a step has failed, and all of its `rescue` steps have succeeded since. */
+/** True if the step failed, and all the `rescue` steps that handle the failure have succeeded. */
 export const isRescued = ({ rescued }: StepRun, run: Run): boolean =>
   rescued?.by.every(id => run.steps.get(id)?.state === 'done') === true

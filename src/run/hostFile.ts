@@ -15,7 +15,7 @@ const BUFFERING = { objectMode: true, highWaterMark: 16 }
 const MIN_HASHED_BYTES_PER_SECOND = 5_000_000
 const HELP = 'check the path and what the earlier steps have left on the host, then resume'
 
-/** A file of any size on a host. All methods throw StoreError if they fail, and as soon as the run is stopped. */
+/** Reads a file of any size on a host. Every method throws StoreError if it fails, or if the user stops the run meanwhile. */
 export interface HostFile {
   size(): Promise<number>
   /** Returns the size of a regular file, and 0 for a symbolic link or any other path. Throws for a folder. */

@@ -17,13 +17,15 @@ export interface SkippedImage {
 
 export interface CopyResult {
   readonly repositories: number
-  /** Number of tags, and of images without a tag that were found, in the source registry. */
+  /** Number of images found in the source registry. Each tag and each untagged image counts as one. */
   readonly images: number
   /** Number of images that already had the same digest in both registries. */
   readonly same: number
   /** Number of images copied, or that would be copied in a dry run. */
   readonly copied: number
-  /** Number of images that were seen to have the same digest in both registries, including the unchanged images. */
+  /**
+   * Number of images for which this command confirmed that both registries have the same digest, whether it copied them or not.
+   */
   readonly compared: number
   /** Bytes of layers uploaded. Excludes layers that already existed or were mounted from another repository. */
   readonly bytes: number
@@ -32,34 +34,58 @@ export interface CopyResult {
   readonly broken: readonly SkippedImage[]
   /** Tags that exist only in the target registry. */
   readonly others: readonly string[]
-  /** Tags that were not overwritten, because their last push went to the target registry. */
+  /** Tags that were not overwritten, because the target registry has a newer image under the same tag. */
   readonly kept?: readonly string[]
-  /** Images that are not copied back, because they were deleted from the old registry after the copy. Named as in that registry. */
+  /**
+   * When copying back to the old registry: the images that were skipped, because someone deleted them from the old registry after
+   * the migration. Uses the old registry's repository names.
+   */
   readonly dropped?: readonly string[]
-  /** Tags that differ but were not overwritten, because it is unknown which was pushed last. Named as in the old registry. */
+  /**
+   * Tags that point to different images in the two registries, and that were not overwritten because we cannot tell which image
+   * is newer. Uses the old registry's repository names.
+   */
   readonly conflicts?: readonly SkippedImage[]
-  /** Untagged images that were not explicitly requested, and that a registry refused to serve or accept. */
+  /**
+   * Images that could not be copied, but that do not count as failures: untagged images that the user did not ask for, and images
+   * that match `--except`.
+   */
   readonly left?: readonly SkippedImage[]
-  /** Images and charts that clients can pull from the source but that were not copied. Named as `--except` expects them. */
+  /**
+   * Images and Helm charts that clients can pull from the source registry, but that could not be copied. The names are in the
+   * form that `--except` accepts.
+   */
   readonly stranded?: readonly SkippedImage[]
-  /** Warnings of the registries, tags that change their spelling, and lists that could not be read. */
+  /**
+   * Warnings for the user, such as `Warning` headers from a registry, tags whose case changes, or listings that could not be
+   * read.
+   */
   readonly warnings?: readonly string[]
-  /** Why the ledger could not be read or written. */
+  /** Why runbook's log of earlier image copies (the ledger) could not be read or written. */
   readonly ledgerProblem?: string
 }
 
 export interface CopyOptions {
   /** Dry run: compare the registries without copying. */
   readonly look?: boolean
-  /** True if a comparison may send a test push, to prove that the target stores its images. A copy always may. */
+  /**
+   * Whether runbook may push a test blob to verify that the target registry has its own storage. Defaults to true, except in a
+   * dry run.
+   */
   readonly mayProbe?: boolean
-  /** Settings of the ledger, which records the images that copies have seen. It is stored in the runs folder. */
+  /** Settings for the ledger, a file in the runs folder that logs which images earlier copies have seen. */
   readonly ledger?: {
     readonly runsDir: string
     readonly isReadOnly?: boolean
-    /** True to skip comparing a tag that an earlier command found identical, if its digest in the source has not changed since. */
+    /**
+     * True to trust the ledger: if an earlier command found a tag identical in both registries, and the tag's digest in the
+     * source is unchanged, the target registry is not checked again.
+     */
     readonly isTrusted?: boolean
-    /** The digests that the passes of this command have compared. A later pass does not ask the target for them again. */
+    /**
+     * One command can copy in several passes. This map has the digest of each tag that an earlier pass confirmed in the target
+     * registry, so that later passes need not check the tag again.
+     */
     readonly verified?: Map<string, string>
   }
   /** The file that NODE_EXTRA_CA_CERTS names. */
@@ -79,7 +105,7 @@ export type OpenImageRegistry = Omit<ImageRegistry, 'ca' | 'login' | 'token'> & 
 export interface OpenImageCopy extends Omit<ImageCopy, 'copy' | 'into' | 'on' | 'timeoutSeconds'> {
   readonly copy: OpenImageRegistry
   readonly into: OpenImageRegistry
-  /** True if clients are about to use only the target registry, as in a cutover or a switch back. */
+  /** True if clients are about to move to the target registry, at the end of a migration or when undoing a migration. */
   readonly isSwitch?: true
 }
 
@@ -116,14 +142,14 @@ export class EmptySelectionError extends RegistryError {
   }
 }
 
-/** Maximum number of image names in a suggested `--except` flag. */
+/** Maximum number of image names to list when an error message suggests an `--except` flag. */
 const MAX_ADVISED_NAMES = 10
 
 /** The heading of `CopyResult.dropped`. */
 export const DROPPED_HEADING =
   'not brought back, because the old registry has deleted them since they were copied (--prefer-new NAME:TAG brings one back)'
 
-/** Joins the images that have the same reason, as all those of a refused repository do. */
+/** Merges images that were skipped for the same reason into one entry, such as 'team/app:1.0 and 12 more'. */
 export function groupByReason(images: readonly SkippedImage[]): readonly SkippedImage[] {
   return [...Map.groupBy(images, ({ why }) => why)].map(([why, sameReason]) => {
     const [first = '', ...others] = sameReason.map(({ image }) => image)
@@ -131,13 +157,19 @@ export function groupByReason(images: readonly SkippedImage[]): readonly Skipped
   })
 }
 
-/** Lists the images without a tag that stay behind because they are incomplete in the source registry. */
+/**
+ * Lists the images that were not copied but do not count as failures, such as untagged images that are incomplete in the source
+ * registry. Omits images whose problem is already reported in `stranded`.
+ */
 export function listIncompleteExtras({ left = [], stranded = [] }: CopyResult): readonly SkippedImage[] {
   const reasons = new Set(stranded.map(({ why }) => why))
   return left.filter(({ why }) => !reasons.has(why))
 }
 
-/** Explains why a copy failed, and what to do. Before a switch, every pullable image must be copied or listed in `--except`. */
+/**
+ * Returns an error message and advice if an image copy has failed. If clients are about to move to the target registry
+ * (`isSwitch`), the copy also fails if it omits a pullable image that `--except` does not list.
+ */
 export function findCopyFailure(
   { failed, conflicts = [], broken, compared, copied, kept = [], stranded = [] }: CopyResult,
   isSwitch: boolean,

@@ -1,4 +1,7 @@
-/** Decides which finished steps a group must not repeat unasked when it begins again after its cleanup. Pure. */
+/**
+ * After a step group has failed and was cleaned up, a resumed run starts the group over. This file decides which of the group's
+ * finished steps must not be repeated without asking the operator. It has no side effects.
+ */
 import { PASSIVE_STEP_KINDS } from '../plan/actionKinds.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
@@ -6,7 +9,10 @@ import { stepIdWithoutHost } from '../plan/stepId.ts'
 import type { Run } from './fold.ts'
 import { hasFinishedRequest } from './sentRequests.ts'
 
-/** A `rescue` or `always` step does not count, since it belongs to every attempt. */
+/**
+ * True for an irreversible step inside a group with `rescue` or `always`. The `rescue` and `always` steps themselves do not
+ * count, because they are meant to run in every attempt of the group.
+ */
 export const isIrreversibleInGroup = (step: Step): boolean =>
   isPlaybookAction(step) && step.risk === 'irreversible' && step.within !== undefined && !step.cleanup
 
@@ -15,26 +21,35 @@ function hasFinishedIrreversibleWork(step: Step, { steps }: Run): boolean {
   return isIrreversibleInGroup(step) && state === 'done' && how !== 'already'
 }
 
-/** A resume resets a failed step to 'waiting', so only `reopened` shows that its group has begun again since. */
+/**
+ * True if an irreversible step started but did not finish in the current attempt of its group. The state 'waiting' proves nothing
+ * here, because a resume resets failed steps to it. Only `reopened` shows that the group has started over since.
+ */
 function hasUnfinishedIrreversibleWork(step: Step, { steps }: Run): boolean {
   const { state, touched, reopened } = steps.get(step.id) ?? {}
   const isOfThisAttempt = state === 'failed' || !reopened
   return isIrreversibleInGroup(step) && state !== 'done' && touched === true && isOfThisAttempt
 }
 
-/** Returns a test of whether a step prepares for a later, irreversible one. */
+/**
+ * Returns a function that tells whether `step` prepares for the irreversible step `final` in the same group, in the way that
+ * making a copy prepares for deleting the original.
+ */
 function createPreparationTest(plan: Plan): (step: Step, final: Step) => boolean {
   const places = new Set(plan.steps.map(step => `${stepIdWithoutHost(step)}@${step.host}`))
   const alsoRunsOn = (step: Step, { host }: Step): boolean => places.has(`${stepIdWithoutHost(step)}@${host}`)
   return (step, final) => {
     const isAround = (group = ''): boolean => final.within?.includes(group) === true
     if (!step.within?.some(isAround) || isAround(step.cleanup?.group)) return false
-    // If two hosts have both steps, each prepares only for itself.
+    // If both hosts run both steps, each host prepares for its own irreversible step, and not for the other host's.
     return step.host === final.host || !alsoRunsOn(step, final) || !alsoRunsOn(final, step)
   }
 }
 
-/** Lists the irreversible steps that began and did not finish, if their cleaned-up group had made changes before them. */
+/**
+ * In the step groups that have to start over, lists the irreversible steps that started but did not finish. A step is listed only
+ * if an earlier step of its group has made a change in preparation for it.
+ */
 function listHalfDoneSteps(plan: Plan, run: Run): readonly Step[] {
   const repeat = new Set(run.cleanup?.repeat)
   const steps = plan.steps.filter(step => repeat.has(step.id) && isPlaybookAction(step))
@@ -50,7 +65,9 @@ function listHalfDoneSteps(plan: Plan, run: Run): readonly Step[] {
   return halfDone
 }
 
-/** Lists the steps about which the operator has to decide before their group begins again. */
+/**
+ * Lists the steps that the operator must choose to repeat or skip before their group starts over, such as a POST that was sent.
+ */
 export function listStepsNeedingDecision(plan: Plan, run: Run): readonly Step[] {
   const halfDone = new Set(listHalfDoneSteps(plan, run))
   return plan.steps.filter(
@@ -59,10 +76,10 @@ export function listStepsNeedingDecision(plan: Plan, run: Run): readonly Step[] 
 }
 
 /**
- * Lists the finished irreversible steps of the groups that were cleaned up, and the finished steps before them in those groups.
- * Repeating one of the latter could, for example, overwrite the only copy of what has been deleted.
- * For the same reason, it lists the finished steps before an irreversible step that has failed.
- * @param decisions false for a step that the operator wants to repeat
+ * Lists the finished steps to skip when a step group starts over: the irreversible steps, and the steps before them. The steps
+ * before a failed irreversible step are listed too. For example, if a group copies data and then deletes the original, repeating
+ * the first step could overwrite the only remaining copy.
+ * @param decisions the operator's choice for each step: true to skip the step, false to repeat it
  */
 export function listStepsUpToIrreversible(
   plan: Plan,

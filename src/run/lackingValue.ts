@@ -10,7 +10,10 @@ const getArgv = ({ args }: FactRef): readonly Value[] => {
   return Array.isArray(argv) ? (argv as readonly Value[]) : []
 }
 
-/** Returns the name of a registered output that the step reads, if the host reports that no step has registered it. */
+/**
+ * A step can read output that an earlier step saved with `register`. If this step reads an output that was never saved on the
+ * host, returns that output's name.
+ */
 export async function findUnregisteredValue(
   { goal, run, onlyFor }: Step,
   { cache, runtime, unlessBroken }: StepContext,
@@ -25,7 +28,7 @@ export async function findUnregisteredValue(
   const lacking = queries.find(query => {
     const reason = failureReasons.get(factKey(query))
     if (reason === undefined || !completed.has(factKey(query))) return false
-    // A secret query's failure reason is withheld, so any failure of such a query counts as an unregistered value.
+    // If the query's result is secret, its error message is hidden too. So we assume that any failure means "never saved".
     return reason.includes(NOT_REGISTERED) || runtime.facts.get(query.fact)?.secret === true
   })
   return lacking && getRegisteredName(getArgv(lacking))

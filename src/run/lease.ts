@@ -15,7 +15,10 @@ export interface Lease {
   readonly continued: ReadonlySet<HostName>
   /** Sends a heartbeat to every host. Returns a host whose lease was lost, if any. Unreachable hosts are ignored. */
   beat(): Promise<HostName | undefined>
-  /** @param onInMemory is called for each host that could not write runbook's files back to its disk */
+  /**
+   * Releases the locks on all hosts.
+   * @param onInMemory called for each host that still keeps runbook's files in memory, because it cannot write them to its disk
+   */
   end(how: LeaseEnding, audit: object, onInMemory?: (host: HostName) => void): Promise<LeaseEndResult>
 }
 
@@ -32,7 +35,7 @@ export interface LeaseSnapshot {
 }
 
 export interface SuspendedFreeze {
-  /** The freeze as the holder of a lock, with the time that it had left. */
+  /** The lock that represented the change freeze, including the freeze's remaining duration when it was suspended. */
   readonly holder: Holder
   /** When the change freeze was suspended, by the run's monotonic clock. */
   readonly fromMs: number
@@ -112,7 +115,8 @@ export async function endOwnLocks(
       try {
         const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, nonce, record, audit })
         if (status.isInMemory) onInMemory?.(host)
-        // A newer lock is harmless if the request was sent twice: the first request may have freed the host for another run.
+        // If the host has a newer lock, another run normally took the lock from us. But if our release request was resent, its
+        // first copy may have released the lock properly before the other run took it.
         const wasEndedByUs = status.epoch === epoch ? status.ended === record : status.again === true
         if (status.writeError !== undefined) unreleasedHosts.push(host)
         else if (!wasEndedByUs) lost.push(host)

@@ -32,7 +32,10 @@ export interface Holder {
   readonly ttlSeconds?: number
   /** Operations that are allowed during the change freeze. */
   readonly allows?: readonly string[]
-  /** The change freeze that is suspended for this run, with its remaining duration. It is restored after the run. */
+  /**
+   * Set if this run has temporarily replaced a change freeze. Holds the freeze and its remaining duration, to restore it
+   * afterwards.
+   */
   readonly frozen?: Holder
 }
 
@@ -40,7 +43,10 @@ export interface Holder {
 export interface LeaseEnding {
   /** Why the lock ended. 'left': the run stopped unfinished. 'withdrawn': the run could not lock all its hosts. */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /** The unfinished run or change freeze that held the lock before. It counts as the holder again once this lock ends. */
+  /**
+   * Set if the lock that has ended had displaced an unfinished run or a change freeze. That earlier holder now has the lock
+   * again.
+   */
   readonly before?: Holder
   readonly at: string
   readonly who: string
@@ -59,8 +65,8 @@ export interface HostLease {
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
   /**
-   * Set if another process has taken and released the lock since `holder` had it.
-   * `ageSeconds` then refers to that other process, and does not show whether the host rebooted after `holder` stopped.
+   * Set if another process has briefly taken and released the lock since `holder` had it. `ageSeconds` then describes that other
+   * process, so we cannot tell whether the host has rebooted since `holder` stopped.
    */
   readonly since?: true
 }
@@ -98,7 +104,10 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
 
 const NO_RUN = { run: '', plan: '', name: '' }
 const NOBODY = { who: 'unknown', from: 'unknown', since: 'an unknown time', process: { table: '', pid: 0 } }
-/** With `since` set, unlocking writes a new lease instead of only ending the unreadable one. */
+/**
+ * Setting `since` makes the unlock command write a new lock file. Just marking the unreadable lock as ended would not free the
+ * host.
+ */
 const NEEDS_NEW_LEASE_TO_UNLOCK = { since: true } as const
 
 /** Reports an unreadable lock as a change freeze, so that the host refuses changes until a person ends the freeze. */

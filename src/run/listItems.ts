@@ -1,4 +1,7 @@
-/** Reads the list of a loop over a runtime value, and writes it to the journal before any item runs. */
+/**
+ * Handles a `forEach` loop whose list is not known until the run. Reads the list, and writes it to the journal before any item
+ * runs.
+ */
 import { checkHolds } from '../plan/check.ts'
 import { getOwn } from '../plan/collections.ts'
 import { getListKey, listBody, listItemIds } from '../plan/listedItems.ts'
@@ -7,7 +10,7 @@ import type { Recorder } from './recorder.ts'
 import { createHostQueryReader, type StepContext, StepFailed, toFailure } from './stepContext.ts'
 import { readChecksIntoCache } from './waitFor.ts'
 
-/** @param first the first template of the loop on its host. It fails if the list cannot be used. */
+/** @param first the first step of the loop's body on one host. If the list cannot be used, this step is recorded as failed. */
 export async function listItems(first: Step, recorder: Recorder, context: StepContext): Promise<void> {
   const { plan, run, record } = recorder
   const continues = first.loop?.repeats ? undefined : plan.continues
@@ -25,7 +28,7 @@ export async function listItems(first: Step, recorder: Recorder, context: StepCo
   }
 }
 
-/** @param kept the list as an earlier run has read it, as JSON */
+/** @param kept the loop's items as JSON, if an earlier run has already read them. The host is then not asked again. */
 async function readItems({ loop, host }: Step, kept: string | undefined, context: StepContext) {
   if (loop === undefined) return []
   const { over, list, skipIf, maxItems } = loop

@@ -6,16 +6,19 @@ import type { StepContext } from './stepContext.ts'
 const HOLD_MS = 5_000
 /** Minimum pause between two polls, so that a burst of events does not keep a host busy. */
 const MIN_PAUSE_MS = 250
-/** With this pause and a query of 100 ms, a change is noticed within half a second. */
+/** Longest pause between two polls. If a query takes 100 ms, a change on the host is noticed within half a second. */
 export const MAX_POLL_PAUSE_MS = 400
 
 /**
- * Pauses between two polls of a query, for at most `ms`.
- * @param lastPollMs how long the last poll took. A slow query gets an equally long pause, to spare the host.
+ * Sleeps between two polls of a query, for at most `ms`.
+ * @param lastPollMs how long the last poll took. After a slow poll we may sleep just as long, to limit the load on the host.
  */
 type PollPause = (ms: number, ref: FactRef, lastPollMs: number) => Promise<void>
 
-/** Creates a pause that ends when the host reports an event. Without events, the pause is kept short instead. */
+/**
+ * Creates the function that sleeps between two polls. If the host can notify us of changes to the polled state, a notification
+ * ends the sleep early. If it cannot, the sleep is kept short instead.
+ */
 export function createPollPause({
   runtime: { clock, facts, maxPollPauseMs = Infinity },
   sessions,

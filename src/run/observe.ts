@@ -12,12 +12,12 @@ import type { Sessions, Runtime } from './runtime.ts'
 /** Result of querying hosts. A query without an entry in `facts` gave no usable answer. */
 export interface Observed {
   readonly facts: Facts
-  /** For each query that gave no usable answer, the reason. */
+  /** The error message for each query that gave no usable result, by query key. */
   readonly failureReasons: ReadonlyMap<string, string>
   /** The queries whose command ran to its end, whether or not its output was usable. */
   readonly completed: ReadonlySet<string>
   readonly timedOut: ReadonlySet<string>
-  /** The masked output of the queries whose fact has `showsOutput`. */
+  /** The raw output, with secrets masked, of the queries that ask for it to be shown to the user (`showsOutput`). */
   readonly outputs?: ReadonlyMap<string, string>
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
@@ -84,7 +84,7 @@ export async function readFactsFromHosts(
   await Promise.all(
     [...byHost].map(async ([host, allRefs]) => {
       try {
-        // Connect even if all of the host's answers are cached, to detect a host that has become unreachable or is excluded.
+        // Connect even if all results for this host are cached. The host may have become unreachable or been excluded since.
         if (look) await sessions.to(host)
         const knownLease = look?.leases.get(host)
         if (knownLease) leases.set(host, knownLease)
@@ -141,7 +141,10 @@ export async function readFactsFromHosts(
   }
 }
 
-/** Runs each distinct command of the queries once, in one round trip. Skips commands whose results a repair has cached. */
+/**
+ * Runs the queries' commands on a host in one round trip. A command that several queries share runs once. During
+ * `runbook repair`, cached results are reused.
+ */
 async function runCommands(
   host: HostName,
   queries: readonly FactQuery[],
@@ -170,7 +173,10 @@ async function runCommands(
   return results
 }
 
-/** Maps each query to the query that is actually run. The two differ only if the fact combines several queries in one command. */
+/**
+ * Some types of queries can be merged, so that one command answers several of them. Maps each requested query to the merged
+ * query, or to itself if its type cannot be merged.
+ */
 function combineQueriesPerFact(queries: readonly FactRef[], runtime: Runtime): ReadonlyMap<FactRef, FactRef> {
   const queryToRunByRequested = new Map(queries.map(query => [query, query]))
   for (const [factName, requested] of Map.groupBy(queries, query => query.fact)) {
@@ -273,7 +279,9 @@ function describeFailedQuery(exit: Exit | undefined, { redact }: Runtime): strin
     : `the query exited with code ${exit.code} (${lastLine})`
 }
 
-/** A fact reader that always throws, for queries whose arguments must not depend on another query. */
+/**
+ * Throws an error. Passed as the callback that reads a value from a host, in places where a command must not need such a value.
+ */
 export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a probe may not depend on another fact (${ref.fact})`)
 }

@@ -3,16 +3,19 @@ import { createReader } from './bytes.ts'
 import type { Bytes } from './store.ts'
 
 const BLOCK_BYTES = 512
-/** Type flags of entries. The first three only describe the next entry. */
+/** Type flags of tar entries. Entries of the first three types are not files. They hold metadata for the entry that follows. */
 const [PAX_HEADER, LONG_PATH, LONG_LINK_PATH, HARD_LINK] = ['x', 'L', 'K', '1']
 const MAX_PREFIX_BYTES = 16 * 1024 * 1024
 
-/** The archive is intact, but the selection cannot be extracted from it. The message completes the sentence 'NAME …'. */
+/**
+ * The archive is intact, but the requested path or repository cannot be extracted from it. The caller puts the archive's name
+ * before the message.
+ */
 export class SelectionError extends Error {}
 
 /**
- * Streams the selected entries of a tar archive as an archive of their own. Entries pass byte for byte, so they keep their
- * owners, attributes and holes. Reads `bytes` to their end, so that a checksum can cover all of them.
+ * Filters a tar stream down to the selected entries. The entries are copied byte for byte, so owners, attributes and sparse files
+ * are preserved. Always reads the input to its end, so that the caller can verify the checksum of the whole archive.
  */
 export async function* pickFromTar(bytes: Bytes, selection: ArchiveSelection): Bytes {
   const isSelected = createTarEntryFilter(selection)
@@ -79,15 +82,16 @@ function createFilterForRepositoryAndItsBlobs(repository: string): (path: string
 }
 
 function isInMetadataFolderOfRepository(path: string, repository: string): boolean {
-  // The name of a nested repository cannot begin with an underscore.
+  // Match `team/app/_layers` and `team/app/_manifests`, but not the nested repository `team/app/web`. This works because
+  // repository names cannot begin with an underscore.
   const startOfLayersOrManifestsFolder = `/${repository}/_`
   return path.replace(/^\w+\/registry\/v2\/repositories/, '').startsWith(startOfLayersOrManifestsFolder)
 }
 
 /**
  * Parses a tar header, or returns undefined at the end of the archive.
- * The `tar` library's parser is not used: it mistakes a file for an empty folder if the truncated name ends with a slash,
- * which is the case for every blob.
+ * We do not use the `tar` library's parser. A header holds only the start of a long path, and if that part ends with a slash, the
+ * library mistakes the file for an empty folder. That happens for every blob in a registry's storage.
  */
 function parseTarHeader(block: Buffer) {
   if (block.length < BLOCK_BYTES || block[0] === 0) return undefined
@@ -99,10 +103,12 @@ function parseTarHeader(block: Buffer) {
   return { path, size, type: readText(156, 157), linkpath: readText(157, 257) }
 }
 
-/** Values that replace those of the next header, under their names in the pax format. */
+/**
+ * Values from an extended tar header, such as a long path, that override the next entry's own header. The keys are pax keywords.
+ */
 type Overrides = { readonly [key: string]: string }
 
-/** Parses GNU's long names, and pax records: 'LENGTH KEY=VALUE\n'. */
+/** Parses an extended tar header: either a GNU long name, or pax records of the form 'LENGTH KEY=VALUE\n'. */
 function parseOverrides(type: string, body: Buffer): Overrides {
   if (type !== PAX_HEADER)
     return { [type === LONG_PATH ? 'path' : 'linkpath']: body.toString().replace(/\0.*/s, '') }

@@ -39,7 +39,9 @@ async function readText(entry: ReadEntry): Promise<string> {
   return Buffer.concat(copies).toString('utf8')
 }
 
-/** Like `readTar`, for a caller that needs each entry's content as a stream. Its pieces are valid until the next one is read. */
+/**
+ * Like `readTar`, but passes each entry's content as a stream. Each chunk of that stream is freed when the next chunk is read.
+ */
 export async function readTarEntries(
   bytes: Bytes,
   onEntry: (entry: ReadEntry) => Promise<void>,
@@ -48,7 +50,8 @@ export async function readTarEntries(
   const source = keepOpen(bytes)
   let damage: Error | undefined
   try {
-    // The library stops at the archive's end marker, so its own decompression would never reach gzip's checksum.
+    // Decompress the stream ourselves. The `tar` library stops reading at the archive's end marker, so it would never verify the
+    // gzip checksum that follows.
     const archive = keepOpen(releaseBehind((await decompressIfNeeded(source)).content))
     for await (const entry of entries(archive, { strict: true })) await onEntry(entry)
     await archive.readToEnd()

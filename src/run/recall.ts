@@ -1,4 +1,7 @@
-/** Recovers what a host did in a sequence of steps while the controller was disconnected. */
+/**
+ * A host can run several steps as one job. If the connection is lost meanwhile, this file reads the job's log from the host to
+ * find out which steps have run.
+ */
 import type { SequenceLog } from '../hosts/sequence.ts'
 import { Unreachable } from '../hosts/session.ts'
 import { showOp } from '../plan/show.ts'
@@ -25,7 +28,10 @@ interface RecalledSequence {
 const isUnheard = (progress: StepRun | undefined): boolean =>
   progress?.sent === true || progress?.previousInSequence !== undefined
 
-/** Stops the sequences that have no recorded end in the journal, and reads their logs. Skips unreachable hosts. */
+/**
+ * Finds the multi-step jobs whose end is missing from the journal. Tells each host to start no further steps of its job, and
+ * reads the job's log. Skips unreachable hosts.
+ */
 async function recallOpenSequences(
   plan: Plan,
   events: readonly Event[],
@@ -59,7 +65,10 @@ async function recallOpenSequences(
   return (await Promise.all([...open].map(recall))).filter(recalled => recalled !== undefined)
 }
 
-/** Lists the steps that were sent to the host according to the journal, but are certain to have changed nothing. */
+/**
+ * Lists the steps that were sent to a host, but that changed nothing according to the host's log: they were unnecessary, or the
+ * host never got to them.
+ */
 function listUntouchedSteps({ steps, log }: RecalledSequence, run: Run): readonly Step[] {
   const reachedCount = log.finished.length + Math.min(1, log.begunEffects)
   return steps
@@ -68,7 +77,10 @@ function listUntouchedSteps({ steps, log }: RecalledSequence, run: Run): readonl
     .filter(({ id }) => isUnheard(run.steps.get(id)))
 }
 
-/** Returns the run's state, with sent steps reset to unstarted if their host's log shows that they changed nothing. */
+/**
+ * An interrupted run may have sent steps to a host without hearing back. Reads the hosts' logs, and returns the run's state with
+ * the steps that changed nothing reset to "not started".
+ */
 export async function withoutUnreachedSteps(
   plan: Plan,
   events: readonly Event[],
@@ -84,7 +96,10 @@ export async function withoutUnreachedSteps(
   return { ...applyEvents(openRun, returns), ...(outcome && { outcome }) }
 }
 
-/** Updates a resumed run's journal from the hosts' logs. In each sequence, only the running step's outcome may remain unknown. */
+/**
+ * When a run is resumed, reads the hosts' logs to find the steps that finished while we were disconnected, and writes those steps
+ * to the journal. If a host's log is complete, the outcome is unknown for at most one step: the step that the host was running.
+ */
 export async function recordUnheardSteps(
   plan: Plan,
   past: readonly Event[],
@@ -100,7 +115,10 @@ export async function recordUnheardSteps(
   }
 }
 
-/** Records the steps that a host's log shows as finished, and the next step's started operations. The last of these stays open. */
+/**
+ * Writes journal events for the steps that a host's log shows as finished, and for the operations that the next step has started.
+ * The last of those operations may still be running, so it gets no end event.
+ */
 export async function recordLoggedSteps(
   steps: readonly SentStep[],
   { finished, begunEffects }: SequenceLog,

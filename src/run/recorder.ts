@@ -10,18 +10,18 @@ import { planRescue } from './rescue.ts'
 /** Records the events of a run, keeps the run's state up to date, and aborts the run if recording fails. */
 export class Recorder {
   run: Run
-  /** The plan with the items that the run's loops have listed so far. */
+  /** The plan, including the steps that were added for the items of loops whose lists are read during the run. */
   plan: Plan
   /** True after a step failure that the plan does not tolerate. No further step may start. */
   isHalted = false
-  /** Hosts whose failure the plan tolerates (`Step.mayFail`). */
+  /** The hosts that have failed without stopping the run, because the playbook allows that with `mayFail`. */
   readonly failing = new FailedHosts()
-  /** Tells the scheduler that a step has failed, so that it drops the remaining steps of the failed host. */
+  /** Set when a step fails. The scheduler then drops the failed host's remaining steps, and resets this flag. */
   hasNewFailure = false
   private fatal: { readonly error: unknown } | undefined
   /**
-   * The reject functions of all pending waits, which are called on a fatal error.
-   * The alternative, `Promise.race` with one long-lived error promise, would leak memory on every wait.
+   * The `reject` function of each pending `unlessBroken` call, to be called on a fatal error. Racing every call against one
+   * long-lived error promise would be simpler, but `Promise.race` would then leak memory on each call.
    */
   private readonly pendingWaits = new Set<(error: unknown) => void>()
   private readonly runtime: Runtime

@@ -25,7 +25,7 @@ export const isTooShortToMask = (secret: string): boolean => secret.trim().lengt
 /** All secrets registered in this process, with their patterns. Used to mask the crash message. */
 const knownSecrets = new Map<string, SecretPatterns>()
 
-/** The forms of all secrets that this process has read from the environment, a file, a command or a prompt. */
+/** The patterns that match the secrets which this process has read from the environment, a file, a command or a prompt. */
 const resolvedForms = new Map<string, SecretForm>()
 
 interface SecretForm {
@@ -58,12 +58,13 @@ export function forgetKnownSecrets(): void {
   compiledForms.clear()
 }
 
-/** Masks the secrets that this process has read, and those that are added, such as a join token from a host. */
+/** Creates a masker for all secrets that this process has read. More secrets can be added, such as a join token from a host. */
 export function createRedact(): Redact {
   const forms = new Map<string, SecretForm>()
   const isEmpty = (): boolean => forms.size + resolvedForms.size === 0
   /**
-   * Masks all secrets. Long patterns compile slowly, so only possible matches are compiled, and only actual matches are combined.
+   * Masks all secrets in the input. Long regular expressions are slow to compile, so we first rule out most patterns with a
+   * substring search, and then combine just the patterns that really match.
    */
   const mask = (input: string): string => {
     const candidates = [...listPossibleForms(input, forms), ...listPossibleForms(input, resolvedForms)]
@@ -105,7 +106,7 @@ export function createRedact(): Redact {
 
 export const WITHHELD = '‹withheld, since it may have a secret that runbook cannot read›'
 
-/** Replaces the output of steps that may print a secret which is not known, and so cannot be masked. */
+/** Hides all output of the given steps. Used for steps that may print a secret which runbook cannot read, and so cannot mask. */
 export function withOutputWithheld(redact: Redact, steps: ReadonlySet<string>): Redact {
   const withhold = (event: Event): Event => {
     if (event.kind === 'output' && steps.has(event.step)) return { ...event, line: WITHHELD }
@@ -204,7 +205,10 @@ function buildRegexMatchingEscapedSecret(secret: string): string {
   ).join('')
 }
 
-/** Builds one pattern for a character and the backslashes before it, since separate ones would backtrack slowly. */
+/**
+ * Builds the pattern for one character of a secret together with the backslashes before it. Matching each backslash with its own
+ * pattern would cause slow backtracking.
+ */
 function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
   if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]

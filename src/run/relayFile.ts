@@ -11,7 +11,7 @@ import { createSha256 } from './sha256.ts'
 import { createHostQueryReader, type TransferContext } from './stepContext.ts'
 import { type Bytes, StoreError } from './store.ts'
 
-/** Bytes per request (256 MiB), which are streamed. At most this much is resent if the receiver's connection is lost. */
+/** The file is streamed in ranges of 256 MiB. If the connection to the receiving host is lost, at most one range is resent. */
 const RANGE_BYTES = 4096 * BLOCK_BYTES
 
 interface Source {

@@ -43,8 +43,8 @@ const RETRY_MS = 3_000
 const MAX_FAILURES = 20
 
 /**
- * Copies a run's journal to hosts in the background, without delaying any command.
- * Resuming from an outdated copy is safe, because hosts remember their commands and never start one twice.
+ * Copies a run's journal to some hosts in the background, without delaying any command. The copies may therefore lag behind.
+ * Resuming from such a copy is still safe, because each host remembers the commands it has started and never starts one twice.
  * @param isNew true for a new run, which has no copies on the hosts yet
  */
 export function createJournalReplicator(

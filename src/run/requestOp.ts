@@ -25,8 +25,9 @@ type ExitFailure = Extract<Failure, { why: 'exit' }>
 const JOB_TIMEOUT_MS = 30_000
 
 /**
- * Records an operation's failure, and returns the error to throw. If a request is unsafe to repeat, `retries` repeats it only
- * if it was never sent. A request that was sent stays open in the journal, so that a resume asks the operator about it.
+ * Records that an HTTP request has failed, and returns the error to throw. A request that is unsafe to repeat, such as a POST,
+ * may have taken effect despite the failure. Its outcome is then reported as unknown, so that the step's `retries` do not resend
+ * it and a resumed run asks the operator what to do.
  */
 export function recordFailedExit(
   step: Step,
@@ -68,7 +69,7 @@ export async function runRequestOp(
   record({ kind: 'op-started', step: step.id, ...location })
   if (op.isSentOnce && (await hasEarlierRunClaimed(host, job, context))) throw mayHaveBeenSent
   const result = await context.unlessBroken(runtime.sendRequest(request))
-  // The server may have changed the host.
+  // The request may have made the server change this host, so the host's cached query results may be outdated.
   context.cache.invalidate(host)
 
   const mask = (text: string): string => runtime.redact.text(hideSecretUrl(text, op.request, request.url))
@@ -103,9 +104,10 @@ async function resolveRequest(
 }
 
 /**
- * Starts a marker job on the step's host before the request is sent. Returns true if an earlier run has already started that job.
- * The host checks the lock for the job, and never runs it twice. So a resume detects the request even if it uses a host's copy
- * of the journal, which may lack the last few seconds.
+ * Returns true if an earlier run may already have sent this HTTP request. The journal is not proof enough, because a run can be
+ * resumed from a copy of the journal that lacks the last few seconds.
+ * So before sending, we run a job on the step's host that prints a random id. The host checks our lock and never runs a job
+ * twice, so a different id in the output means that an earlier run got this far.
  */
 async function hasEarlierRunClaimed(host: HostName, job: string, context: StepContext): Promise<boolean> {
   const stamp = randomUUID()
@@ -129,7 +131,10 @@ async function runJob(host: HostName, command: Command, job: string, context: St
   return { code, ...lines }
 }
 
-/** Returns the exit code and the lines that the script on a host would have for this result. */
+/**
+ * An `http` step can send its request from the controller, or through a script on the host. Converts the controller's result to
+ * the exit code and output that the script would produce, so that both cases are handled alike.
+ */
 function judgeResult(request: HttpRequest, result: RequestResult, mask: (text: string) => string) {
   const fail = (code: number, cause: string, answer: readonly string[] = []) => ({
     code,
@@ -150,7 +155,10 @@ function judgeResult(request: HttpRequest, result: RequestResult, mask: (text: s
   return fail(REQUEST_EXITS.unknown, isRedirect ? `${problem}; no redirect is followed` : problem, answer)
 }
 
-/** Hides the parts of a secret URL. Errors name the server and responses often repeat the path, which masking the URL misses. */
+/**
+ * If the request's URL is a secret, hides its host name, path and query in `text`. Normal masking finds just the whole URL, but
+ * error messages name the server, and responses often repeat the path.
+ */
 function hideSecretUrl(text: string, request: HttpRequest, url: string): string {
   const parsed = beginsWithSecret(request.url) ? URL.parse(url) : null
   if (parsed === null) return text

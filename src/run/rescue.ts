@@ -1,13 +1,14 @@
 /**
- * Decides how a run goes on after a failure in a group with `continueAfterRescue`. Pure.
- * The decision is part of the failure's event. The scheduler then skips the rest of the group, and runs its `rescue` like other steps.
+ * If a step fails in a group with `continueAfterRescue`, the run skips the rest of the group, runs the group's `rescue` steps,
+ * and continues. This file decides which steps to skip and which to run, and has no side effects. The decision is stored in the
+ * failure's journal event, and the scheduler carries it out.
  */
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import { getWork } from '../plan/failing.ts'
 import { type Failure, isKnownToHaveFailed, type Rescue } from './event.ts'
 import type { Run } from './fold.ts'
 
-/** Returns undefined if the failure is one of the run. */
+/** Returns the steps to skip and the `rescue` steps to run after a failure, or undefined if the run cannot continue that way. */
 export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Failure): Rescue | undefined {
   if (!failed.within || failed.cleanup || !isKnownToHaveFailed(failure)) return undefined
   const continuing = new Set(steps.filter(step => step.cleanup?.continues).map(step => step.cleanup?.group))
@@ -19,7 +20,8 @@ export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Fai
   const lost = listStepsCutOff(body.filter(isOpen), body, failed)
   const hasNotBegun = ({ id }: Step): boolean =>
     run.steps.get(id)?.state === 'waiting' && !run.steps.get(id)?.sent
-  // A member that stays down could cost a later step its quorum.
+  // Do not continue if the group takes a cluster member down. The member might stay down, and a later step could then break the
+  // quorum.
   const takesMemberDown = body.some(({ during, interrupts }) => during.length > 0 || interrupts !== undefined)
   if (takesMemberDown || ![...lost].every(step => step === failed || hasNotBegun(step))) return undefined
 
@@ -29,7 +31,8 @@ export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Fai
   for (const step of members.filter(one => one.cleanup && hasNotBegun(one))) {
     const { id, host, cleanup } = step
     const guarded = bodies.get(cleanup?.group) ?? []
-    // A host that has only cleanup steps, such as a load balancer, follows the other hosts.
+    // A host such as a load balancer may have nothing but `rescue` or `always` steps in the group. For such a host, look at the
+    // group's steps on all other hosts.
     const own = guarded.some(one => one.host === host) ? guarded.filter(one => one.host === host) : guarded
     if (!own.some(one => lost.has(one))) continue
     const hasBegun = own.some(one => one === failed || !lost.has(one))
@@ -40,7 +43,10 @@ export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Fai
   return isRescued ? { skips, steps: due } : undefined
 }
 
-/** Another host's group is cut short too, if it waits for work that only the failed host does, as in a switchover. */
+/**
+ * Returns the failed step and the group's steps that can no longer run. These are the remaining steps on the failed host, and on
+ * any host that waits for work which it does not do itself. For example, in a switchover the standby waits for the primary.
+ */
 function listStepsCutOff(open: readonly Step[], body: readonly Step[], failed: Step): ReadonlySet<Step> {
   const places = new Set(body.map(step => `${getWork(step)} ${step.host}`))
   const lost = new Map([[failed.id, failed]])
@@ -53,7 +59,10 @@ function listStepsCutOff(open: readonly Step[], body: readonly Step[], failed: S
   return new Set(lost.values())
 }
 
-/** True if a `rescue` has been decided, and has neither ended nor become part of a cleanup. */
+/**
+ * True if the run is still handling a failure in a group with `continueAfterRescue`, so that some steps have yet to be skipped or
+ * run. Steps that a resume will repeat anyway do not count.
+ */
 export function hasOpenRescue({ detours, steps, cleanup }: Run): boolean {
   const cleanedUp = new Set(cleanup?.repeat)
   return [...(detours?.keys() ?? [])].some(id => steps.get(id)?.state !== 'done' && !cleanedUp.has(id))

@@ -6,13 +6,19 @@ import type { Recorder } from './recorder.ts'
 import { pauseBeforeRetry, runStep } from './runStep.ts'
 import type { StepContext } from './stepContext.ts'
 
-/** False for a prompt, and for an irreversible step, an outage or a POST, since those were approved to happen only once. */
+/**
+ * True if a group's retry may repeat this step. Prompts are not repeated. Neither are irreversible steps, steps that take a
+ * cluster member down, and requests such as a POST, because the user approved the plan with each of them happening once.
+ */
 function isRepeatable({ risk, during, lane, interrupts, run }: Step): boolean {
   const takesMemberDown = during.length > 0 || lane !== undefined || interrupts !== undefined
   return risk !== 'irreversible' && !takesMemberDown && !run.some(op => 'ask' in op || isSentOnce(op))
 }
 
-/** Lists the group's steps on this host up to `last`, starting after the latest step that must not be repeated. */
+/**
+ * Lists the steps to repeat when a group is retried on the host where the step `last` has failed. The retry starts at the group's
+ * first step, or just after the latest step that must not be repeated.
+ */
 function listStepsToRepeat({ steps }: Plan, last: Step, { group }: RetryGroup): readonly Step[] {
   const members = steps
     .slice(0, steps.indexOf(last) + 1)
@@ -31,7 +37,9 @@ export class GroupRetrier {
     this.context = context
   }
 
-  /** Runs a step, with retries. A failure is recorded only if no enclosing group has a retry left. */
+  /**
+   * Runs a step. If it fails and an enclosing group has `retries` left, runs that group again instead of recording the failure.
+   */
   async run(step: Step): Promise<void> {
     const { recorder, context } = this
     let queue: readonly Step[] = [step]

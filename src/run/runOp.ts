@@ -24,13 +24,20 @@ export type InDoubtFailure = Extract<Failure, { why: 'in-doubt' }>
 export interface OpPosition {
   readonly attempt: number
   readonly op: number
-  /** True if an interrupted run already started this command. Its job is then awaited, not started again. */
+  /**
+   * True if an interrupted run already started this command. We then wait for the command's result instead of starting it again.
+   */
   readonly wasInterrupted: boolean
-  /** True if a sequence has already started this command, and has left it to the controller to wait for the result. */
+  /** True if the host started this command in a multi-step job, and that job ended first. We just wait for the result. */
   readonly isHandedOver?: boolean
-  /** True if the interrupted command may be sent again, in case the host never started it. */
+  /**
+   * True if a command from an interrupted run may be sent again. If the host did start the command, it will not start it twice.
+   */
   readonly mayResend?: boolean
-  /** Number of reruns because the command reported outdated values. A resume counts from 0, and reads the same jobs' results. */
+  /**
+   * Number of times the command was rerun because its exit code asked for fresh input values. The number is part of the job's
+   * name, so a resumed run counts from 0 again and gets the stored results of the earlier jobs.
+   */
   readonly repeat?: number
 }
 
@@ -92,7 +99,7 @@ async function askOperator(
     throw new StepFailed({ ...stopped, detail: error.message, help, unanswered: question })
   })
   record({ kind: 'answered', step: step.id, op: position.op, by: reply.by, answer: reply.answer })
-  // The operator may have changed something by hand meanwhile.
+  // While the prompt was open, the operator may have changed the host by hand, so discard the cached query results.
   if (isPlaybookAction(step)) context.cache.invalidate(step.host)
   if (reply.answer === 'skip') throw new StepSkipped()
   if (reply.answer !== false) return
@@ -163,7 +170,8 @@ async function runEffect(
     exit = await context.unlessBroken(send.sendTo(session, onLine))
     if ('write' in op && exit.code !== 0) output.push(...exit.stderr.split('\n').filter(line => line !== ''))
   } catch (error) {
-    // The host no longer has this run's lock, so its record of the interrupted command may be lost too. The outcome is unknown.
+    // We tried to reattach to an interrupted command, but the host has lost this run's lock. It may also have lost the command's
+    // result, so treat the outcome as unknown.
     if (!(error instanceof Fenced && position.wasInterrupted)) throw error
     exit = {
       code: undefined,
@@ -177,7 +185,7 @@ async function runEffect(
   const location = { host, op: position.op, shown }
   if (exit.code === undefined || (position.wasInterrupted && exit.timedOut)) {
     const lastError = exit.stderr.trimEnd().split('\n').at(-1) ?? ''
-    // Fail instead of retrying, because a retry would run concurrently with the command that is still running.
+    // The command may still be running (`atWork`). Fail the step, because a retry would run at the same time as that command.
     if (exit.atWork) throw new StepFailed({ why: 'in-doubt', ...location, detail: lastError })
     const doubt: InDoubtFailure = {
       why: 'in-doubt',
@@ -186,7 +194,8 @@ async function runEffect(
       ...(exit.aborted && { aborted: true }),
       ...(exit.gone && { gone: exit.gone }),
     }
-    // Do not automatically retry a command that the operator just aborted. A later resume may retry.
+    // If the operator has just aborted the command, fail instead of retrying. If the abort happened before this resume, a retry
+    // is fine.
     if (exit.aborted && !(position.wasInterrupted && exit.atOnce)) throw new StepFailed(doubt)
     return doubt
   }

@@ -23,10 +23,12 @@ import {
 } from './waitFor.ts'
 import type { FactCache } from './factCache.ts'
 
-/** Maximum time to wait for a step's desired state if nothing is known to bring it about. */
+/** How long to wait for a step's checks to pass after an interrupted command, if we expect that nothing will make them pass. */
 const SHORT_WAIT_SECONDS = 30
 
-/** A resume does not wait for a command with at most this time limit, if its step's goal is met. */
+/**
+ * If a step's checks already pass, a resumed run waits for its interrupted command only if the command's timeout exceeds this.
+ */
 const SHORT_COMMAND_SECONDS = 30
 
 const RETRY_DELAY_SECONDS = 5
@@ -51,7 +53,7 @@ const isWait = (op: Op): op is WaitOp => 'await' in op
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
-    // The result is "changed" if an earlier attempt may have done the work, and "already" if not.
+    // Nothing is left to do. Report "changed" if an earlier attempt may have done the work, and "already" otherwise.
     const recordSkipped = (): void =>
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
     if (before.kept) {
@@ -75,7 +77,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
     const isMidStep = open !== undefined || hasEffects
-    // To save round trips, prefetch the checks of later steps. When resuming a step, prefetch its preconditions.
+    // Save round trips by sending extra queries along: the checks of later steps or, for an interrupted step, its preconditions.
     const prefetchOnResume = context.continued.size > 0 ? step.requires : []
     const prefetch = isMidStep ? prefetchOnResume : context.listChecksToPrefetch(step)
     const { onlyFor } = step
@@ -86,8 +88,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     ).then(
       () => true,
       (error: unknown) => {
-        // If a command from an interrupted run may still be running, that command may be why the checks cannot be read.
-        // In that case, continue without the check results instead of failing.
+        // A command from an interrupted run may still be running and making the queries fail. If so, go on without their results.
         const isCommandOpen = open !== undefined && 'exec' in (step.run[open] ?? {})
         if (isCommandOpen && error instanceof StepFailed) return false
         throw error
@@ -120,7 +121,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       }
       assertPreconditions(step, context)
     }
-    // Check the preconditions only if the step has changed nothing yet. The step's own changes may make them false.
+    // Once the step has changed something, ignore its preconditions, because its own changes may have made them false.
     const isReady = hasEffects || holdInCache(step.requires, cache)
     const progress = {
       attempt,
@@ -143,9 +144,9 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
   }
 }
 
-/** True if the step must start over, because a cleanup has undone its first operations and the rest cannot succeed without them. */
+/** True if an interrupted step must start over, because `rescue` or `always` steps have undone the work that it had begun. */
 function mustRestartAfterCleanup({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): boolean {
-  // An upload always starts over: it cannot still be running as a job, and the data that it saved predates the cleanup.
+  // Always restart a backup upload. It cannot still be running in the background, and its data predates the cleanup.
   if (reopened && run.some(op => 'capture' in op)) return true
   const needsFirstOps = goal.length === 0 || run.some(isWait)
   return reopened === true && open === undefined && inDoubt === 'repeat' && needsFirstOps
@@ -158,7 +159,9 @@ function findFinalVerification({ run: ops }: Step, { runtime }: StepContext): Wa
   return waitsAfterLastAction.findLast(({ await: checks }) => checks.some(verifiesSuccess))
 }
 
-/** Runs the step's final wait, which is missed if the goal was found met after an interruption, a failure or a lost connection. */
+/**
+ * Some steps end with a wait that verifies their work. This function runs that wait, which an interrupted step might have missed.
+ */
 async function awaitFinalVerification(step: Step, context: StepContext): Promise<void> {
   const { await: checks = [], withinSeconds = 0, anyOne } = findFinalVerification(step, context) ?? {}
   if (context.cache.isFresh(checks) && holdInCache(checks, context.cache)) return
@@ -166,9 +169,7 @@ async function awaitFinalVerification(step: Step, context: StepContext): Promise
   if (failure) throw new StepFailed(failure)
 }
 
-/**
- * Waits for a helper process that the step's command left running. Until it ends, a met goal does not show that the step is done.
- */
+/** Waits for helper processes that a command left running. Until they exit, passing checks do not prove that the step is done. */
 async function awaitLeftoverWork(step: Step, context: StepContext): Promise<void> {
   const requires = listIdleChecks(step, context)
   if (requires.length > 0) await awaitPreconditionsAndRefreshCache({ ...step, requires }, context)
@@ -189,7 +190,7 @@ function appendReason(message: string, reason: string | undefined): string {
   return reason === undefined ? message : `${message}: ${reason}`
 }
 
-/** True if the interrupted operation has definitely failed, or its host is unreachable. */
+/** True if `error` says that the interrupted operation has definitely failed, or that the host is unreachable. */
 function hasOpEnded(error: unknown, interruptedOp: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === interruptedOp && error.failure.why !== 'in-doubt'
@@ -205,17 +206,17 @@ function isLongCommand(op: Op | undefined): boolean {
 }
 
 type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
-  /** True if the interrupted operation may be sent again, in case the host never started it. */
+  /** True if an operation from an interrupted run may be sent again, in case the host never received it. */
   readonly mayResend?: boolean
-  /** True if the open operation was not interrupted, but was still running when its sequence ended. */
+  /** True if the host started the operation `open` in a multi-step job, and was still running it when that job ended. */
   readonly isHandedOver?: boolean
-  /** Set if the attempt has already failed while it ran in a sequence. */
+  /** Set if this attempt has already failed on the host, in a multi-step job. */
   readonly failure?: Failure | undefined
 }
 
 type AttemptProgress = Omit<StepProgress, 'open'> & { readonly open: number | undefined }
 
-/** Finishes a step that a sequence has already started. Host failures are recorded, not thrown. */
+/** Finishes a step that the host started in a multi-step job. Host failures are written to the journal, not thrown. */
 export async function finishAndRecordStep(
   step: Step,
   progress: StepProgress,
@@ -244,7 +245,7 @@ async function runAttempts(
       if (progress.failure && attempt === progress.attempt) throw new StepFailed(progress.failure)
       const current = { ...progress, attempt, ended, open }
       const { unknownOutcome, unmetGoal } = await runStepAttempt(step, current, context)
-      // The step is done if all its commands succeeded. If a command's result is unknown, the step is done if its checks pass.
+      // The step is done if all its commands succeeded. If a command's result is unknown, passing checks are accepted instead.
       if (!unknownOutcome || (step.goal.length > 0 && !unmetGoal)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknownOutcome)
       // If the success checks could not be read, fail instead of retrying, because the step may have succeeded.
@@ -267,7 +268,7 @@ async function runAttempts(
   }
 }
 
-/** Returns false if a stop request has ended the pause. */
+/** Sleeps for the step's retry delay. Returns false if the user stopped the run meanwhile. */
 export async function pauseBeforeRetry(
   step: Pick<Step, 'retryDelaySeconds'>,
   { runtime, stop, unlessBroken }: StepContext,
@@ -336,10 +337,10 @@ function addStillRunningNote(
 }
 
 /**
- * Returns how long to wait for a step's desired state. After a command with an unknown outcome, the wait is shortened if:
- * - the command has ended or was short, and another change follows it, so the step cannot be complete and will be repeated
- * - the command was killed, and a precondition can detect work that continues on the host
- * - the host has rebooted, so its services only need time to start
+ * Returns how long to wait for a step's checks to pass. If a command's outcome is unknown, the wait is shorter in three cases:
+ * - The command has ended or was short, and the step's next change was never sent. The step has to be repeated anyway.
+ * - The command was killed, and a precondition would have detected any work that it left running.
+ * - The host has rebooted, so we wait just long enough for its services to start.
  */
 function chooseSecondsToWaitForGoal(step: Step, interruption: InDoubtFailure | undefined): number {
   if (interruption === undefined) return step.withinSeconds
@@ -358,7 +359,7 @@ function findSecondsLeftToBoot({ gone }: InDoubtFailure): number | undefined {
   return Math.max(SHORT_WAIT_SECONDS, SELF_RECOVERY_SECONDS - gone.upSeconds)
 }
 
-/** A cluster-wide upgrade may continue without the host that started it, and must not be started again meanwhile. */
+/** True for a step such as a cluster-wide upgrade, which may go on after its host has rebooted and must not be started twice. */
 function mayIrreversibleWorkGoOnElsewhere({ risk, goal, requires }: Step, { host }: InDoubtFailure): boolean {
   const changesOtherHosts = goal.some(check => check.host !== host)
   return risk === 'irreversible' && changesOtherHosts && !requires.some(isAwaitedPrecondition)
@@ -409,7 +410,7 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /** An interrupted command is resent only if the conditions that the step waited for just before it still hold. */
+  /** The checks that the step waited for just before the interrupted command. The command is resent only if they still pass. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue

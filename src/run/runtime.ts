@@ -58,21 +58,27 @@ export interface Runtime {
   ) => Promise<{ readonly by: string; readonly answer: Json }>
   readonly clock: Clock
   /**
-   * Longest pause between two polls of a query for which the host sends no change events.
-   * Unset for simulated hosts: waiting costs nothing on a virtual clock, so their pauses keep growing.
+   * Longest pause between two polls, if the host cannot notify us of changes to the polled state. Unset for simulated hosts,
+   * whose pauses may keep growing because waiting costs nothing on a virtual clock.
    */
   readonly maxPollPauseMs?: number
-  /** Cache of the hosts' answers. Set only during a repair. */
+  /** Cache of query results that `runbook repair` shares between its diagnosis and its plans. Unset for all other commands. */
   readonly memory?: AnswerMemory | undefined
   readonly redact: Redact
   readonly reportBadFile?: ReportBadFile
-  /** Returns the answer that `resume --answer` gives to this step's question, once. */
+  /**
+   * Returns the answer that the user gave to this step's prompt with `runbook resume --answer`. Each answer is returned only
+   * once.
+   */
   readonly takeGivenAnswer?: (
     step: string,
     question: string,
     schema: Json,
   ) => ReturnType<Runtime['ask']> | undefined
-  /** Reads secrets that a host may print, so that they are masked. Returns the references that cannot be read. */
+  /**
+   * Resolves secret references such as `env:NAME`, so that the secrets are masked if a host prints them. Returns the references
+   * that could not be resolved.
+   */
   readonly maskSecretsAndListUnreadable?: (references: readonly string[]) => Promise<readonly string[]>
   /** True if a step whose command ended with these lines may succeed a moment later. */
   readonly isTransientError?: (step: Step, lastLines: readonly string[]) => boolean
@@ -82,7 +88,7 @@ export interface Runtime {
   readonly saveDownload?: (host: HostName, path: string, bytes: Bytes) => Promise<string>
   /** Copies images between registries. Required for steps that copy images. */
   readonly copyImages?: CopyImages
-  /** Sends an HTTP request from the controller. Absent where nothing may be changed. */
+  /** Sends an HTTP request from the machine that runs runbook. Absent for read-only commands, such as `runbook plan`. */
   readonly sendRequest?: SendRequest
 }
 

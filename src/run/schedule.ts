@@ -41,8 +41,8 @@ export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
 /** Tracks the steps with an unknown outcome, which may still be running on their hosts. */
 export interface InDoubtTracker {
   /**
-   * Returns the interrupted steps that may still be running and could conflict with this step.
-   * For speed, the list has only one step per host, plus all steps that can block other hosts.
+   * Returns the interrupted steps that may still be running and could conflict with `step`. One conflict is enough to block
+   * `step`, so for speed we return at most one step per host, plus all steps that can block other hosts.
    */
   listPossibleConflicts(step: Step): readonly Step[]
   resolve(step: Step): void
@@ -55,13 +55,13 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
   const onHost = new Map<HostName, Set<Step>>()
   for (const step of unresolved)
     for (const host of listStepHosts(step)) onHost.set(host, (onHost.get(host) ?? new Set()).add(step))
-  /** Steps that hold a named lock (lane) or affect a quorum, and so can block steps on other hosts. */
+  /** Steps that can block steps on other hosts, because they hold a named lock (`lane`) or take a cluster member down. */
   const clusterWide = new Set(
     [...unresolved].filter(step => step.lane !== undefined || step.during.length > 0),
   )
   /**
-   * Returns a function that tells whether an interrupted step has to run after `step`.
-   * That is the case if it depends on `step`, or comes later in the same sequence. Waiting for such a step would deadlock the run.
+   * Returns a function that tells whether an interrupted step has to run after `step`, because it depends on `step` or comes
+   * later on the same host. If `step` waited for such a step, the run would deadlock.
    */
   const createMustRunAfterTest = (step: Step): ((other: Step) => boolean) => {
     const stepPosition = position.get(step)
@@ -105,9 +105,10 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * Given a step that did not finish, returns the later steps of its sequence that can safely be started again.
- * If the step has no checks, the host cannot have skipped it, so no later step has started and all are returned.
- * If the step has checks, the host may have skipped it and run later steps. Then only steps that are safe to repeat are returned.
+ * A host was running several steps as one job, and `unfinishedStep` did not finish. Returns the job's later steps that can safely
+ * be started again.
+ * - If `unfinishedStep` has no checks, the host cannot have skipped it. So no later step has started, and all are returned.
+ * - If it has checks, the host may have skipped it and run later steps. So only the steps that are safe to repeat are returned.
  */
 export function findLaterSequenceStepsSafeToRestart(
   unfinishedStep: Step,
@@ -179,7 +180,7 @@ export function findQuorumThatStepWouldBreak(
 ): HeldStep | undefined {
   if (isGoalKnownToHold(step, cache)) return undefined
   const outagesOfActiveSteps = activeSteps.flatMap(other => other.during)
-  // Even if the operator allows this quorum to be broken, hold the step back while another step causes an outage.
+  // The operator can allow steps to break a quorum (`mayBreak`). Even then, wait while another step has a cluster member down.
   const isOnlyOutage = outagesOfActiveSteps.length === 0
   const isLossAccepted = ({ mayBreak }: Quorum): boolean => mayBreak !== undefined && isOnlyOutage
   const brokenQuorums = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, cache.latest())

@@ -31,11 +31,13 @@ export class Scheduler {
   private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
   /** Interrupted steps, which may still be running on their hosts and therefore block other steps. */
   private readonly inDoubt: InDoubtTracker
-  /** Updated dependencies of each step, after removing the steps that were cancelled because their host failed. */
+  /**
+   * When a host fails, its remaining steps are cancelled. Maps each surviving step to its dependencies minus the cancelled steps.
+   */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
   private readonly sequencer: Sequencer
   private readonly retrier: GroupRetrier
-  /** The plan from which `waiting` was filled. */
+  /** The version of the plan that `waiting` is based on. The plan grows when a loop reads its list of items during the run. */
   private plan: Plan
   private readonly recorder: Recorder
   private readonly options: ExecuteOptions
@@ -96,7 +98,7 @@ export class Scheduler {
     }
   }
 
-  /** Takes over the steps of the loops that have read their lists since the last call. */
+  /** When a loop reads its list during the run, the plan gains steps for the items. Adds those new steps to `waiting`. */
   private addListedItems(): void {
     const { plan, failing } = this.recorder
     if (plan === this.plan) return
@@ -114,22 +116,23 @@ export class Scheduler {
     return [...this.running.values()].map(({ ended }) => ended)
   }
 
-  /** Lets the run go on after the failure of a host that may fail. */
+  /** Handles a host failure that the playbook tolerates (`mayFail`), so that the run can continue with the other hosts. */
   private async excludeFailedHosts(): Promise<void> {
     const { steps, quorums } = this.plan
-    // The failed host is cleaned up before the next hosts begin.
+    // Run the failed host's `rescue` and `always` steps before any further step starts.
     if (steps.some(({ cleanup }) => cleanup)) {
       await Promise.all(this.listRunning())
       this.addListedItems()
       await this.cleanup.start(this.recorder.failing.hosts())
     }
     this.dropStepsOfFailedHosts()
-    // The failed step may have left a member down.
+    // The failed step may have left a cluster member down, so read the state of all members again.
     if (quorums.length > 0) await this.context.cache.ask(listVoterChecks(quorums))
   }
 
   /**
-   * Lists the checks that could unblock the held steps: whether missing quorum members are back, or the steps' goals already hold.
+   * Some steps are held back because they would break a quorum. Lists the checks to read again before giving up on those steps:
+   * the missing cluster members may be back, or the steps may have become unnecessary.
    */
   private listChecksThatCouldRelease(held: readonly HeldStep[]): readonly Check[] {
     const goals = held.flatMap(({ step }) => this.waiting.get(step)?.goal ?? [])
@@ -143,14 +146,14 @@ export class Scheduler {
     const held: HeldStep[] = []
     for (const step of this.waiting.values()) {
       if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
-      // A template stays in `waiting` while its list is read, and also if that has failed.
+      // A loop's first step stays in `waiting` while the loop reads its list, and also if reading fails. Do not start it again.
       if (this.sequencer.isInFlight(step.id) || running.has(step.id)) continue
       const before = recorder.run.steps.get(step.id)
       const needs = this.reducedNeeds.get(step.id) ?? step.needs
       if (!before || before.state === 'failed' || !needs.every(need => this.stateOf(need) === 'done'))
         continue
       const detour = recorder.run.detours?.get(step.id)
-      // A `rescue` step that becomes ready is skipped, unless a failure has made it due.
+      // `rescue` steps are scheduled like other steps, but are skipped unless a step of their group has failed.
       const hasNoWork = step.barrier ?? step.template ?? (step.cleanup?.part === 'rescue' && detour !== 'run')
       if (!isTemplate(step) && (hasNoWork || detour === 'skip')) {
         recorder.record({
@@ -190,7 +193,7 @@ export class Scheduler {
     if (isTemplate(step)) return listItems(step, this.recorder, this.context)
     this.waiting.delete(step.id)
     this.inDoubt.resolve(step)
-    // A step that is still marked as sent was in a sequence whose host has rebooted.
+    // If `sent` is still set, the step was sent in a multi-step job, and a reboot left that job's log incomplete.
     const progress = before.sent ? presumeHostStartedQueuedStep(before) : before
     await (step.retryGroups ? this.retrier.run(step) : runStep(step, progress, this.context))
     if (this.recorder.run.steps.get(step.id)?.failure?.why === 'exit')

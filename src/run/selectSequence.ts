@@ -6,8 +6,8 @@ import type { Runtime } from './runtime.ts'
 import { isItemQuery, isTemplate } from '../plan/itemValues.ts'
 
 /**
- * Selects consecutive steps to send to a host as one job. Returns [] if the step `first` must run alone.
- * A sequence ends before a step that waits for another host, or that is covered by different `rescue` or `always` steps.
+ * Selects consecutive steps, starting with `first`, to send to a host as one job. Returns [] if `first` cannot run that way.
+ * The selection ends before a step that waits for another host, or whose failure would trigger other `rescue` or `always` steps.
  */
 export function selectSequence(
   first: Step,
@@ -40,7 +40,10 @@ export function selectSequence(
   return sequence
 }
 
-/** True if a host can run the step without the controller: the step has no risk, and the host can evaluate its checks. */
+/**
+ * True if a host can run the step without further instructions from runbook. Among other things, the step must cause no downtime
+ * and be reversible, and the host must be able to evaluate the step's checks in its shell.
+ */
 function isEligible(step: Step, { facts }: Pick<Runtime, 'facts'>): boolean {
   const { host, goal, requires } = step
   const isSafeToSendAhead =

@@ -1,4 +1,6 @@
-/** Determines from a journal which unrepeatable requests, such as a POST, a run has sent. Pure. */
+/**
+ * Finds out from a run's state whether it has sent an HTTP request that is unsafe to repeat, such as a POST. Has no side effects.
+ */
 import { isSentOnce } from '../plan/httpRequest.ts'
 import type { Step } from '../plan/step.ts'
 import type { Run } from './fold.ts'
@@ -10,14 +12,20 @@ export function hasFinishedRequest(step: Step, { steps }: Run): boolean {
   return sendsOnce(step) && state === 'done' && how !== 'already'
 }
 
-/** True if the request has ended without success. No host can tell more about it than the journal does. */
+/**
+ * True if the step's HTTP request timed out or failed after it was sent. Unlike a command, a request leaves no result on a host
+ * that a resumed run could fetch.
+ */
 export function hasFailedRequest(step: Step, { steps }: Run): boolean {
   const { failure } = steps.get(step.id) ?? {}
   const hasEnded = failure?.why === 'timeout' || (failure?.why === 'in-doubt' && failure.hasEnded === true)
   return sendsOnce(step) && hasEnded
 }
 
-/** True if the step's request was sent. Stays true after its group restarts, if the operator chose not to send it again. */
+/**
+ * True if the step has sent its HTTP request. Remains true if the step's group starts over and the operator chooses not to
+ * resend.
+ */
 export const hasSentRequest = (step: Step, run: Run): boolean =>
   hasFinishedRequest(step, run) ||
   hasFailedRequest(step, run) ||

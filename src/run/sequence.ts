@@ -23,13 +23,14 @@ interface BoundStep {
 export interface SequenceRequest {
   readonly name: string
   readonly steps: readonly [Step, ...Step[]]
-  /** Ends the sequence after its running step. */
+  /** When this signal is aborted, the host finishes the current step and starts no further steps. */
   readonly stop: AbortSignal
 }
 
 /**
- * Runs several steps on one host as one job. Returns a step that must run alone instead.
- * If a step is slow or does not clearly succeed, the host ends the sequence, and runbook finishes that step.
+ * Runs several steps on one host as one job, to save round trips. If a step is slow or does not clearly succeed, the host ends
+ * the job there, and runbook finishes that step in the normal way.
+ * @returns the id of a step that could not run as part of a job, and that the caller must run separately
  */
 export async function runSequence(
   { name, steps, stop }: SequenceRequest,
@@ -77,7 +78,8 @@ export async function runSequence(
     record({ kind: 'step-failed', step: stopped.id, failure: toFailure(error, stopped) })
   else if (hasStarted) {
     const { attempt = 0, ended = [], open } = recorder.run.steps.get(stopped.id) ?? {}
-    // If the host has certainly recorded the unfinished operation, just resend it under the same job name. Otherwise wait for it.
+    // Wait for the unfinished operation if it is still running, or if the host's log may be incomplete. Otherwise it is safe to
+    // resend under the same job name, because the host never starts a job twice.
     const isAwaited = open !== undefined && (isUncertain || halt?.at === 'running')
     const progress = { attempt, ended, ...(isAwaited && { open, isHandedOver: !isUncertain }) }
     await finishAndRecordStep(stopped, { ...progress, failure: tracker.failure }, context)
@@ -85,7 +87,10 @@ export async function runSequence(
   return undefined
 }
 
-/** Fills in secrets and file contents for as many steps as fit into one sequence. Stops at a step where that fails. */
+/**
+ * Fills in the secrets and file contents of the first steps, until the job's size limit is reached. If that fails for a step,
+ * returns just the steps before it.
+ */
 async function bindLeadingSteps(
   steps: readonly Step[],
   attempts: (step: StepId) => number,

@@ -98,7 +98,10 @@ export class SequenceTracker {
     this.failure = { why: 'exit', ...location, code: exit.code, lastLines }
   }
 
-  /** Re-evaluates a step's success checks locally, because the host only did a rough match with shell patterns. */
+  /**
+   * The host has judged the step's checks by matching their output against rough shell patterns. This function parses the same
+   * output properly, and throws if a check turns out to fail.
+   */
   private verifyGoal(step: Step, exits: readonly Exit[]): void {
     const facts = this.context.cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
     const unmet = step.goal.find(check => !checkHolds(check, facts))

@@ -6,10 +6,13 @@ import { runSequence } from './sequence.ts'
 import type { ExecuteOptions, StepContext } from './stepContext.ts'
 
 const MAX_STEPS = 256
-/** A slow step ends a sequence, and the rest must be resent. The next sequence is limited to this multiple of the part that ran. */
+/**
+ * When a slow step ends a multi-step job, the job's later steps have to be sent again. To limit that waste, the size of the
+ * host's next job is capped at `GROWTH` times the number of steps that the last job reached.
+ */
 const GROWTH = 8
 
-/** Sends steps to their host in sequences, and remembers the steps that have to run alone. */
+/** Sends consecutive steps to their host as one job (a "sequence"), and remembers which steps could not run that way. */
 export class Sequencer {
   private readonly inFlight = new Set<StepId>()
   private readonly alone = new Set<StepId>()
@@ -32,12 +35,14 @@ export class Sequencer {
     return this.inFlight.has(id)
   }
 
-  /** True if an earlier sequence has determined that the step must run alone. The journal does not record this. */
+  /**
+   * True if the step could not run in a job with other steps, and must run separately. This state is not saved in the journal.
+   */
   hasAffected(id: StepId): boolean {
     return this.alone.has(id)
   }
 
-  /** Selects the sequence that begins with a step. Returns [] if the step must run alone. */
+  /** Selects the steps to send to a host as one job, starting with `first`. Returns [] if `first` must run separately. */
   select(first: Step, waiting: Iterable<Step>): readonly Step[] {
     const { cache, runtime } = this.context
     if (isGoalKnownToHold(first, cache)) return []
@@ -45,12 +50,12 @@ export class Sequencer {
     return selectSequence(first, waiting, this.recorder.run, runtime, id => this.alone.has(id), maxSteps)
   }
 
-  /** Ends all sequences after their running steps. */
+  /** Tells all hosts that are running a multi-step job to finish the current step and start no further steps. */
   readonly stopAll = (): void => {
     for (const sequence of this.running) sequence.abort()
   }
 
-  /** Runs a sequence. Steps that the host has not begun stay in `waiting`. */
+  /** Runs the steps on their host as one job. Removes the steps that the host has started from `waiting`. */
   async run(steps: readonly [Step, ...Step[]], waiting: Map<StepId, Step>): Promise<void> {
     const { recorder, context } = this
     const stopper = new AbortController()

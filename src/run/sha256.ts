@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { isSea } from 'node:sea'
 import { Worker } from 'node:worker_threads'
 
-/** Bytes are hashed in batches of this size. A file that is smaller starts no thread. */
+/** Data is sent to the hashing thread in batches of this size. A file that fits in one batch is hashed without a thread. */
 const BATCH_BYTES = 8 * 1024 * 1024
 
 /** Hashes each batch that it gets, and answers with the digest so far. */
@@ -16,7 +16,10 @@ interface Sha256 {
   digest(): Promise<string>
 }
 
-/** Creates a SHA-256 hasher. The single executable uses no thread, because workers started from a string are untested there. */
+/**
+ * Creates a SHA-256 hasher, which normally uses a worker thread. The standalone runbook binary hashes in the main thread, because
+ * starting a worker from a source string is untested there.
+ */
 export const createSha256 = (): Sha256 => (isSea() ? hashInThisThread() : hashInOwnThread())
 
 function hashInThisThread(): Sha256 {
@@ -30,7 +33,7 @@ function hashInThisThread(): Sha256 {
 /** Hashes in a worker thread, because hashing takes nearly as long as the encryption that runs at the same time. */
 function hashInOwnThread(): Sha256 {
   const createBatch = (bytes = BATCH_BYTES) => Buffer.from(new SharedArrayBuffer(bytes))
-  // The first buffer grows as needed, because most files are small and shared memory is garbage-collected late.
+  // Start with an empty buffer and grow it as needed. Most files are small, and V8 is slow to free unused shared memory.
   let filling = createBatch(0)
   let filledBytes = 0
   let thread: { readonly worker: Worker; hashed: Promise<Buffer<SharedArrayBuffer>> } | undefined
@@ -42,7 +45,7 @@ function hashInOwnThread(): Sha256 {
     }
     const [{ worker }, batch] = [thread, filling]
     filling = await thread.hashed
-    // The thread keeps the process alive only while it works, because a failed transfer never asks for the digest.
+    // An idle worker must not keep the process alive. If a transfer fails, nobody calls `digest()`, which terminates the worker.
     thread.hashed = once(worker, 'message').then(([digestSoFar]) => {
       worker.unref()
       digest = String(digestSoFar)

@@ -1,4 +1,5 @@
-// Aborts an upload that makes no progress, because an application may be stopped until the upload ends.
+// Aborts a backup upload that makes no progress. An application may be down during its backup, so the upload must not hang
+// forever.
 import { Unreachable } from '../hosts/session.ts'
 import { startRenewableTimer } from '../hosts/timeout.ts'
 import { STORE_ERROR_PREFIX, WORKING_LINE } from '../plan/progressLines.ts'
@@ -17,7 +18,10 @@ export interface WatchedStore {
   readonly onErrorLine?: (line: string) => void
 }
 
-/** Runs `upload` with a store whose `put` fails after `stallSeconds` without progress, even if a request to it still hangs. */
+/**
+ * Calls `upload` with a wrapped backup store. The wrapper's `put` fails after `stallSeconds` without progress, even if a request
+ * to the real store is still hanging.
+ */
 export async function withStallLimit(
   stallSeconds: number,
   openStore: (watcher: StoreWatcher) => Store,
@@ -37,12 +41,14 @@ export async function withStallLimit(
     try {
       if (errors.push(error) <= MAX_SHOWN_ERRORS) log(STORE_ERROR_PREFIX + error)
     } catch {
-      // The journal has failed, so the run is ending already. Throwing would crash the SSH reader.
+      // Logging fails only if the journal cannot be written, which already ends the run. Throwing here would crash the code that
+      // reads the SSH session.
     }
   }
   const onErrorLine = (line: string): void => {
     if (line.startsWith(STORE_ERROR_PREFIX)) onError(line.slice(STORE_ERROR_PREFIX.length))
-    // The host's sign of life counts as progress only while waiting for the host. It must not hide a stalled store.
+    // The host prints a heartbeat line while it works. Count that as progress only while we wait for data from the host.
+    // Otherwise the heartbeat would hide a stalled upload to the store.
     else if (line === WORKING_LINE && awaited === 'host') timer.renew()
   }
   async function* follow(bytes: Bytes): Bytes {
@@ -72,8 +78,8 @@ export async function withStallLimit(
 }
 
 /**
- * Rethrows as a definite failure: an unknown outcome would keep the cleanup from restarting the application.
- * This is safe, because an upload can be repeated whatever the store has done.
+ * Rethrows an upload error as a definite failure, even if the upload may have succeeded. With an unknown outcome, the `always`
+ * steps that restart the application would not run. This is safe, because an upload can always be repeated.
  */
 export function throwWithoutDoubt(error: unknown): never {
   const mayLeaveDoubt = error instanceof Unreachable || (error instanceof StoreError && error.mayBeDone)

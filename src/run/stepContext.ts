@@ -21,7 +21,7 @@ export interface StepContext {
   readonly runtime: Runtime
   readonly sessions: Sessions
   readonly cache: FactCache
-  /** Hosts that still have the records of all jobs that this run started on them. */
+  /** Hosts that still remember every command that this run started on them, so that resending a command cannot run it twice. */
   readonly continued: Set<HostName>
   /** Returns the checks of later steps to run in the same round trip as this step's checks. */
   readonly listChecksToPrefetch: (step: Step) => readonly Check[]
@@ -49,7 +49,7 @@ export function createHostQueryReader(context: StepContext): LateFactReader {
   }
 }
 
-/** The operator chose to skip the step, before it had done anything. */
+/** Thrown if the operator answers a step's prompt with "skip". The step has not changed anything at that point. */
 export class StepSkipped extends Error {}
 
 export class StepFailed extends Error {
@@ -74,7 +74,8 @@ export function toFailure(error: unknown, step: Step): Failure {
   const isAboutItem = error instanceof UnboundValueError && isItemQuery(error.ref)
   if (error instanceof UnsafeValueError || isAboutItem) {
     const help = "skip the step for this value with 'when', then run `runbook resume --edited`"
-    // An item never changes, so no attempt can have started its command, even if the operator has confirmed it.
+    // If a loop item is unusable, it was unusable in every earlier attempt too. So the command has certainly never started
+    // (`refused`), even if the operator has already confirmed the step.
     return {
       why: 'interrupted',
       host: step.host,
@@ -109,18 +110,24 @@ export interface ExecuteOptions {
   readonly signal: AbortSignal
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
-  /** The operator's decisions on sent HTTP requests and begun irreversible steps: true skips the step, and false repeats it. */
+  /**
+   * When a step group starts over: the operator's choice for each HTTP request that was already sent, and for each irreversible
+   * step that has already started. True skips the step, and false repeats it.
+   */
   readonly requests?: { readonly decisions: ReadonlyMap<StepId, boolean>; readonly by: string }
   /** Waived checks, to be recorded in the journal. The caller has already replaced these checks in the plan. */
   readonly waivers?: readonly Waiver[]
   /**
-   * When resuming a run: the hosts that still have the records of this run's commands.
-   * A host qualifies only if no other run has locked it since the interruption.
+   * When resuming a run: the hosts that still remember which of the run's commands they have started. A host is left out if
+   * another run has locked it since the interruption.
    */
   readonly continued?: ReadonlySet<HostName>
-  /** If true, only the due `rescue` and `always` steps run. The caller has verified that all earlier commands have ended. */
+  /**
+   * If true, runs nothing but the pending `rescue` and `always` steps. The caller must have checked that no command is still
+   * running.
+   */
   readonly onlyCleansUp?: true | undefined
-  /** If true, each step is a job of its own. */
+  /** If true, each step is sent to its host separately, instead of several steps in one job. */
   readonly oneByOne?: boolean
   /** Sessions to use and leave open. By default the run opens and closes its own. */
   readonly sessions?: Sessions

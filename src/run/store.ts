@@ -8,26 +8,29 @@ export interface StoredFile {
 
 export type Bytes = AsyncIterable<Uint8Array>
 
-/** Returns the size to plan an upload for. Called only for a large file, after its first bytes have been read. */
+/** Returns the expected size of a file that is being uploaded. Called only for a large file, after its first bytes were read. */
 export type ExpectedSize = () => number | undefined | Promise<number | undefined>
 
 /** Storage for backups. Files are written atomically, and encrypted if configured. All methods throw StoreError. */
 export interface Store {
   put(name: string, bytes: Bytes, expected?: ExpectedSize): Promise<StoredFile>
-  /** Removes the leftovers of killed uploads of this file, as far as the store allows. `put` does that too. Never throws. */
+  /**
+   * Removes what interrupted uploads of this file have left in the store, as far as possible. `put` does the same. Never throws.
+   */
   discardUnfinished?(name: string): Promise<void>
   get(name: string): Bytes
   /** Decrypts a passphrase-protected OpenPGP message. */
   opened(bytes: Bytes, passphrase: string): Bytes
   /**
    * Reads a small file as text. Returns undefined if the file does not exist.
-   * @throws UnreadableFileError if the file has more than `MAX_TEXT_BYTES`, or the store refuses it
-   * @param mayBlock true if a folder may be read synchronously. That is several times as fast, but a hanging mount stops all timers.
+   * @throws UnreadableFileError if the file is larger than `MAX_TEXT_BYTES`, or if the store refuses to return it
+   * @param mayBlock true to allow synchronous reads if the store is a local folder. They are several times faster, but a hanging
+   * mount then blocks the event loop, including all timeouts.
    */
   text(name: string, mayBlock?: boolean): Promise<string | undefined>
   /** Lists the top-level folders, sorted. */
   folders(): Promise<readonly string[]>
-  /** Looks in a folder for a file that the store has moved to archive storage, where it cannot be read. */
+  /** Looks in a folder for a file that is unreadable because it was moved to cold storage, such as S3 Glacier. */
   findArchivedFile?: ((folder: string) => Promise<UnreadableFileError | undefined>) | undefined
   remove(folder: string): Promise<void>
   readonly reportBadFile?: ReportBadFile | undefined
@@ -35,17 +38,19 @@ export interface Store {
 
 /** Monitors uploads that have a stall timeout. Reading from an upload's stream already counts as progress. */
 export interface StoreWatcher {
-  /** Is aborted when nobody waits for the upload any more. */
+  /** Aborted when runbook gives up on the upload. */
   readonly signal: AbortSignal
   /** Reports that the store has made progress with bytes that it read from the stream earlier. */
   readonly onProgress: () => void
-  /** Reports an error after which the request may be repeated. */
+  /** Called by the store when one of its requests fails and may be retried, so that the error can be logged. */
   readonly onError: (message: string) => void
 }
 
 export type TextReader = Pick<Store, 'text' | 'reportBadFile'>
 
-/** Reads a JSON file of the store. Returns undefined if it does not exist, or if it is bad, which is reported. */
+/**
+ * Reads a JSON file from the backup store. Returns undefined if the file is missing or invalid. An invalid file is also reported.
+ */
 export async function readStoredFile<Content>(store: TextReader, kind: StoredKind, name: string) {
   const text = await store.text(name)
   return text === undefined ? undefined : parseOrReport<Content>(kind, text, name, store.reportBadFile)
@@ -68,9 +73,9 @@ export class DamagedFileError extends StoreError {}
 
 /** The store works, but refuses to return this file. Its other files may be readable. */
 export class UnreadableFileError extends StoreError {
-  /** The time at which the file or its folder was last written, if the store tells it. */
+  /** When the file or its folder was last modified, if the store provides that time. */
   readonly writtenAt: string | undefined
-  /** True if the store has moved the file to an archive. */
+  /** True if the file was moved to cold storage, such as S3 Glacier. */
   readonly isArchived: boolean
   constructor(
     message: string,
@@ -101,9 +106,9 @@ export function ignoreStoreError(error: unknown): undefined {
   throw error
 }
 
-/** The files of a backup set that have failed their last check. */
+/** Name of the file, in each backup's folder, that lists which of the backup's files failed their last verification. */
 const DAMAGE_FILE = 'damage.json'
-/** Lists the restores and drills that are reading a backup. */
+/** Name of the file, in each backup's folder, that lists the restores and drills which are currently reading the backup. */
 export const IN_USE_FILE = 'in-use.json'
 
 /** Reads the list of a backup's damaged files. @throws StoreError if it cannot be read, and must then not be overwritten */
@@ -129,9 +134,14 @@ export interface StoredRecord extends StoredFile {
   readonly keptAt: string
   /** The amount of data, such as files or rows, as counted by the command that produced the file. */
   readonly count?: number
-  /** The disk space that the data used on its host. A database is larger than its dump. */
+  /**
+   * The disk space that the data used on its host. This can exceed the file's size, because a database is larger than its dump.
+   */
   readonly megabytes?: number
-  /** The codes of the command's warnings. The texts are left out, because they may name files and a record is never encrypted. */
+  /**
+   * The codes of the warnings from the command that produced the file. We do not store the warnings' texts, because they may
+   * contain file names and this metadata is never encrypted.
+   */
   readonly warnings?: readonly string[]
 }
 

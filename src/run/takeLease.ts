@@ -40,7 +40,7 @@ export interface TakeLeaseOptions {
   readonly before?: LeaseSnapshot
   /** Called if locking fails, with the hosts that did not respond and may therefore still be locked. */
   readonly onUnsure?: (hosts: readonly HostName[]) => void
-  /** Called for each host that keeps its new lock in memory, because its disk is full. */
+  /** Called for each host whose disk is full, and that therefore stores the new lock in memory. */
   readonly onInMemory?: (host: HostName) => void
 }
 
@@ -192,7 +192,7 @@ async function takeUntilRefused(leases: readonly HostLease[], taker: Taker): Pro
   return attempts
 }
 
-/** Takes one host's lock. Tries again if another process came first, and has already released it. */
+/** Locks one host. If another process has taken and released the lock since we last read it, tries again. */
 async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Promise<Attempt> {
   const { host, epoch } = current
   const { nonce, holder, sessions, clock } = taker

@@ -27,7 +27,9 @@ import { monotonicMs, type Runtime } from './runtime.ts'
 
 /** Files are transferred in pieces of 1 MiB. */
 const PIECE_BLOCKS = 16
-/** A fetched file goes to its host in pieces of 8 MiB. Each costs two round trips and some processes there. */
+/**
+ * A file from the backup store is sent to a host in chunks of 8 MiB. Each chunk costs two round trips and a few remote processes.
+ */
 const FETCH_PIECE_BLOCKS = 128
 /** Number of pieces of a download that are requested at once. Each occupies one of the connection's shells for a round trip. */
 const PIECES_AHEAD = 4
@@ -163,7 +165,10 @@ async function runStoreTransfer(
   }
 }
 
-/** Sends a stored file to a host. The last bytes are sent only after the checksum has matched, so a full-size file is verified. */
+/**
+ * Sends a file from the backup store to a host. The last chunk is sent only after the file's checksum has matched, so a copy on
+ * the host that has the full size is known to be intact.
+ */
 async function fetchToHost(
   op: Extract<Transfer, { fetch: string }>,
   session: Session,
@@ -229,7 +234,7 @@ async function verifyStoredFiles(
   await store.put(op.manifest, streamText(sums.join('')))
 }
 
-/** Streams a file from a host, prefetching the next pieces once the first has told the file's size. */
+/** Streams a file from a host in chunks. The first response includes the file's size, and after that we request chunks ahead. */
 async function* streamFromHost(
   session: Session,
   host: HostName,

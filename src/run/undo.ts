@@ -13,13 +13,13 @@ import { withStartTime } from '../plan/startTime.ts'
 
 export interface RollbackPlan {
   readonly plan: Plan
-  /** The irreversible step at which the rollback stops. Absent if the whole run can be undone. */
+  /** The run's last irreversible step. The rollback undoes only the steps after it. Absent if the whole run can be undone. */
   readonly noReturn?: Step
 }
 
 /**
  * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step.
- * If an undo fails, the other hosts go on, except in a rolling change.
+ * If undoing a step fails on one host, the other hosts continue, unless `isRollingChange` is true for the step.
  * Failed and interrupted steps are undone too. That is safe, because an undo is skipped if there is nothing to undo.
  * Steps are ordered by their position in `events`, because timestamps from different machines are not comparable.
  */
@@ -45,7 +45,8 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
   const mayFail = { group: 'rollback', hosts: Object.keys(plan.hosts).length }
   const steps = undone.map((step, i): Step => {
     const { undo, undoInterrupts: interrupts } = step
-    // The rollback may skip a failed host's steps, so each step also depends directly on the previous step on its own host.
+    // Each undo step waits for the previous undo step. That step may be dropped if its host fails, so also wait for the previous
+    // undo step on the same host.
     const before = new Set([undone[i - 1], lastByHost.get(step.host)])
     lastByHost.set(step.host, step)
     return {
@@ -57,7 +58,8 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
       host: step.host,
       needs: [...before].flatMap(earlier => (earlier ? getUndoId(earlier) : [])),
       requires: [],
-      // Undoing a step may remove a cluster member, so tell the quorum check to count that member as down.
+      // Undoing a step may remove a cluster member. The quorum check looks at `during`, so add the undo step's end state there to
+      // make the check count that member as down.
       during: [...(undo?.goal ?? []), ...step.during],
       risk: step.risk === 'none' && interrupts === undefined ? 'none' : 'interrupts',
       ...(interrupts && { interrupts }),
@@ -79,12 +81,13 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
 }
 
 /**
- * True if the rollback must stop when this step's undo fails, because other hosts rely on it. There are two cases:
- * - The undo may leave a member down, and no quorum check would keep the next member from going down too.
- * - The undo restarts a whole cluster from one host (`lane`), with settings that the following undos depend on.
+ * True if the whole rollback must stop when undoing this step fails. There are two cases:
+ * - The failure may leave a cluster member down, and no quorum check would stop the rollback from taking down the next member.
+ * - Undoing the step restarts a whole cluster from one host, with settings that the rest of the rollback depends on.
  */
 function isRollingChange({ interrupts = [], lane, risk, within }: Step): boolean {
-  // Inside a group, a named lock (lane) only makes the members run one at a time. It does not mean a cluster-wide restart.
+  // A named lock (`lane`) usually marks a step that acts on the whole cluster. Inside a step group, however, the lock just makes
+  // the hosts take turns.
   const isClusterWide = lane !== undefined && within === undefined
   return interrupts.length > 0 || (isClusterWide && risk === 'interrupts')
 }

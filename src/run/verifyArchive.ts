@@ -24,7 +24,7 @@ export interface VerifiedArchive {
   readonly warnings: readonly string[]
   /** Set if the file could not be read from the backup store. */
   readonly isUnread?: true
-  /** True if the file may be intact although the read failed, as with a wrong key or a broken connection. */
+  /** True if reading failed for a reason that does not mean the file is damaged, such as a wrong key or a broken connection. */
   readonly mayBeWhole?: boolean
 }
 

@@ -10,7 +10,7 @@ const BLOB = /(?:^|\/)blobs\/sha256\/[0-9a-f]{2}\/([0-9a-f]{64})\/data$/
 
 /** Registries reject manifests above this size. */
 const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
-/** A link file has one digest. */
+/** Maximum size of a `link` file in the registry's storage. A valid `link` file contains just one digest. */
 const MAX_LINK_BYTES = 1024
 const MAX_LISTED_TAGS = 5
 

@@ -17,11 +17,14 @@ const READ_RETRY_MS = 30_000
 const LAG_SECONDS = 30
 const POLL_FIRST_MS = 500
 const POLL_MAX_MS = 5_000
-/** Growth factor of the polling interval. On real hosts, `createPollPause` ends most pauses earlier. */
+/** Factor by which the pause between polls grows. On real hosts, the pause is usually cut shorter (see `createPollPause`). */
 const POLL_GROWTH = 1.1
 /** How often a waiting step reads all of its checks, to update the progress display. In between, it polls only one check. */
 const FULL_POLL_MS = 30_000
-/** How long a check must look unable to ever pass before the wait fails. Hosts are not all read at the same instant. */
+/**
+ * A wait fails early if the query results show that a check can never pass. That state must persist for this long first, because
+ * the hosts are read at slightly different times and can briefly look inconsistent.
+ */
 const DEAD_END_MS = 5_000
 /** How often a long wait runs extra queries to find out why its checks fail. */
 const CAUSE_POLL_MS = 20_000
@@ -54,7 +57,10 @@ export async function readChecksIntoCache(
   }
 }
 
-/** Reads a step's preconditions and the extra checks. Waits a while for failing preconditions whose facts may be outdated. */
+/**
+ * Queries a step's preconditions and `extraChecks`, and caches the results. Some queries report a change only after a few
+ * seconds, so if such a precondition fails, waits a while for it to pass.
+ */
 export async function refreshCachedPreconditions(
   step: Step,
   context: StepContext,
@@ -70,17 +76,23 @@ export async function refreshCachedPreconditions(
 
 interface WaitOptions {
   readonly alternative?: readonly Check[]
-  /** True after a command with an unknown outcome. It may still be running, although the hosts show no sign of that yet. */
+  /**
+   * True if an earlier command's outcome is unknown. That command may still be running, even if the hosts show no sign of it yet.
+   */
   readonly mayBeAtWork?: boolean
   /** True if one of the checks is enough. */
   readonly anyOne?: true | undefined
-  /** True if the step has not run yet. The wait then ends once the preconditions hold and only the step can meet the goal. */
+  /**
+   * True if we are waiting to see whether the checks pass without running the step. The wait then ends early once the step's
+   * preconditions hold and a check fails because of a setting, which will not change by itself.
+   */
   readonly isBeforeOps?: boolean
 }
 
 /**
- * Polls until all `checks`, or all `alternative` checks, pass. Returns a failure on timeout, or if a check can never pass.
- * To spare the host, only the last failing check is polled until its result changes.
+ * Polls until all `checks` pass, or until all `alternative` checks pass. Returns a failure on timeout, or if a check can never
+ * pass.
+ * To limit the load on the host, most polls query just the last failing check. When its result changes, all checks are queried.
  */
 export async function waitUntil(
   step: Step,
@@ -274,7 +286,9 @@ function isLoginFailure(error: Unreachable | undefined): boolean {
   return error?.reason === 'auth' || error?.reason === 'sudo' || error?.reason === 'hostkey'
 }
 
-/** Describes a check for an error message. Prefers the fact's own description, because arguments can contain whole scripts. */
+/**
+ * Describes a check for an error message. Prefers the query's short description, because its arguments can contain whole scripts.
+ */
 function describeAttempt(check: Check, { runtime }: StepContext): string {
   const subject = runtime.facts.get(check.fact)?.subject?.(check.args, check.host)
   return subject === undefined ? `tell whether ${showCheck(check)}` : `check ${subject}`
