@@ -7,7 +7,7 @@ import type { HostContext, StepDraft } from '../../steps/kinds/stepKind.ts'
 import { undoableFact } from '../../steps/kinds/undoRecord.ts'
 import { splitIntoBatches } from './batches.ts'
 
-/** Completes the draft of a step's kind with the id, title and risk of the plan step. */
+/** Builds a complete plan step from the action-specific part (`draft`), by adding common fields such as id, title and risk. */
 export function assembleStep(
   entry: StepEntry,
   name: string,
@@ -17,7 +17,7 @@ export function assembleStep(
   topology: Topology,
 ): Step {
   const { spec } = entry
-  // A step that the user declared irreversible must not get the rollback that runbook would otherwise generate.
+  // runbook can generate a rollback for some steps. Drop that rollback if the user wrote `risk: irreversible`.
   const isDeclaredFinal = spec.risk === 'irreversible' && draft.undo?.goal[0]?.fact === undoableFact.name
   const hasSeveralHosts = countHosts(topology) > 1
   return {

@@ -5,9 +5,9 @@ import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
 import { isInRuntimeLoop } from '../../steps/language/registered.ts'
 
 /**
- * Marks each step with the groups with `rescue`, `always` or `retries` that contain it.
- * Each item of a looped group is a separate group.
- * A group is identified by the slug of its first step, because group names need not be unique.
+ * Playbook steps can be nested in groups, but a plan is a flat list. So this function stores on each step which enclosing groups
+ * have `rescue`, `always` or `retries`. Each iteration of a group with `forEach` counts as a separate group.
+ * Group names need not be unique, so a group's id is derived from its first step.
  */
 export function attachGroups(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
   const names = new Map<string, string>()
@@ -24,7 +24,8 @@ export function attachGroups(expanded: readonly ExpandedEntry[]): readonly Expan
     const within = groups
       .filter(group => group !== cleaned?.group && group.steps?.at(-1)?.cleanup)
       .map(nameGroup)
-    // A retry comes before a group's own cleanup, and repeats the `always` steps of the groups inside it.
+    // Find the groups whose `retries` cover this step. A group is retried before its own `rescue` and `always` steps run, so the
+    // retry does not cover those steps. It does cover the `always` steps of nested groups.
     const retried =
       cleaned?.part === 'rescue' ? [] : groups.slice(0, cleaned && groups.indexOf(cleaned.group))
     const retryGroups = retried.flatMap(group => {

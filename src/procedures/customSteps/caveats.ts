@@ -1,4 +1,4 @@
-/** Collects the warnings that each kind of step forecasts for its host, and reports them as findings. */
+/** Predicts problems that the playbook's steps will cause on their hosts, such as a firewall rule that blocks a needed port. */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Step } from '../../plan/step.ts'
@@ -26,7 +26,7 @@ export function listQueriesForStepWarnings(topology: Topology): readonly FactRef
   return [...kindSpecific, ...listFirewallQueries(topology)]
 }
 
-/** @param steps all steps of the plan */
+/** Returns the predicted problems as warnings and errors. @param steps all steps of the plan, including the built-in steps */
 export function reportCaveats(topology: Topology, facts: Facts, steps: readonly Step[]): readonly Finding[] {
   let pendingByHost: ReadonlyMap<HostName, readonly Step[]> | undefined
   const listPendingOn = (host: HostName): readonly Step[] =>

@@ -2,7 +2,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { StepGraph, Stretch } from './place.ts'
 
-/** Returns the host that a `copy` step reads from, unless that is the step's own. */
+/** Returns the host that a `copy` step reads its file from, or undefined if the step does not read from another host. */
 function findSourceHost({ host, run }: Step): HostName | undefined {
   const source = run.find(op => 'relay' in op)?.on
   return source === host ? undefined : source
@@ -13,8 +13,10 @@ export function listSourceHosts(entries: Stretch): readonly HostName[] {
 }
 
 /**
- * Orders each copy between the earlier and the later steps of its source host, which may write and remove the file.
- * This is needed only within a stretch of steps, since each stretch waits for the whole stretch before it.
+ * Normally a host works through its steps without waiting for other hosts. But a `copy` step reads a file from another host,
+ * where the previous step may create the file and the next step may delete it. So this function makes the copy run between those
+ * two steps.
+ * @param stretch consecutive steps with the same hosts. Steps with different hosts already wait for each other.
  */
 export function orderCopiesWithSourceHosts(stretch: Stretch, graph: StepGraph): readonly Finding[] {
   const findings: Finding[] = []

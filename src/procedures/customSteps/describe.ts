@@ -40,8 +40,8 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
 }
 
 /**
- * Hides the ops that runbook added to protect the cluster, so that the plan shows only the user's command.
- * In a `command` step, these include all ops from the first wait after that command.
+ * Returns a step's operations without those that runbook added to protect the cluster, so that the plan shows just the user's
+ * command. In a `command` step, the first wait after the user's command and everything that follows it were added by runbook.
  */
 function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
   const ops = run.filter(op => readHandOverCommand(op) === undefined && !isNodeOutageOp(op))
@@ -51,7 +51,10 @@ function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
   return waitForMembersIndex < 0 ? ops : ops.slice(0, waitForMembersIndex)
 }
 
-/** A user's command is never hidden just because it resembles one of runbook's own scripts. */
+/**
+ * Picks the commands that the user wrote, as opposed to runbook's helper scripts. If all commands of a `command` step look like
+ * helper scripts, one of them must be the user's, so all are returned.
+ */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
@@ -81,14 +84,17 @@ function listUserValidateCommands({ kind }: Step, commands: readonly Command[]):
   )
 }
 
-/** An edit is validated by a dry run, which has as many arguments as the real edit, followed by the user's command. */
+/**
+ * Extracts the user's `validate` command from a dry run of a file edit. The dry run has as many arguments as the real edit, plus
+ * the user's command at the end.
+ */
 function extractValidator(dryRunWithValidator: Command, laterCommands: readonly Command[]): Command {
   const realEdit = laterCommands.find(edit => getScriptText(edit) === getScriptText(dryRunWithValidator))
   const wrapperArgv = realEdit?.argv ?? ['sh', '-c', 'TEXT', 'NAME', 'FILE']
   return { argv: dryRunWithValidator.argv.slice(wrapperArgv.length) }
 }
 
-/** These are internal, or shown elsewhere in the plan. */
+/** The types of checks that are omitted when the plan describes a step. They are internal, or the plan shows them elsewhere. */
 const UNDESCRIBED_FACTS = [
   PENDING_MARKERS_FACT,
   'step.decided',
@@ -133,7 +139,7 @@ function describeTriggeredAction(step: Step, [service]: readonly Check[]): reado
   if (step.kind !== 'step.service') return []
   if (service !== undefined)
     return isTriggeredByChange(step) ? [`service ${getResourceName(service)}: ${inferHandlerVerb(step)}`] : []
-  // A plain restart and a one-shot unit have no check. The unit is the last argument of their script.
+  // A plain restart and a one-shot unit have no check that names the unit, so take the name from the script's last argument.
   const op = step.run.find(isOneShot) ?? step.run.find(isRestart)
   const unit = op && 'exec' in op ? op.exec.argv.at(-1) : undefined
   const action = step.run.some(isOneShot) ? 'run to its end' : inferHandlerVerb(step)
@@ -168,7 +174,7 @@ function describeWantedState(check: Check, actual: Json | undefined, isShownAsDi
   if (specialDescription !== undefined) return specialDescription
   const changedFields = isObject(wanted) ? listChangedFields(wanted, actual, isShownAsDiff) : []
   if (isShownAsDiff) return changedFields.join(', ')
-  // An earlier step stops or starts this unit, so its present state shows no difference.
+  // The service is in the wanted state now, but an earlier step will stop or start it. Show the whole wanted state.
   if (isFact(check.fact, 'os.service') && changedFields.length === 0 && isObject(wanted))
     return listChangedFields(wanted, undefined, false).join(', ')
   return [...describeOptions(check), ...changedFields].join(', ') || 'present'

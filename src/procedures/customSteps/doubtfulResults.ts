@@ -18,7 +18,10 @@ const WORDINGS = {
   },
 } as const
 
-/** Adds an error for each expression or template whose result is likely to be wrong. */
+/**
+ * Calls `expand`, and adds an error for each expression or template that probably does not do what the user meant, such as an
+ * expression that uses the string "no" as a boolean.
+ */
 export function withErrorsOfDoubtfulResults({ steps = [] }: Topology, expand: () => Expansion): Expansion {
   const { result: expansion, doubts } = watchDoubts(expand)
   const report = ({ about, source }: Doubt): Finding => {

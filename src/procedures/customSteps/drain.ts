@@ -34,8 +34,8 @@ const USER_COMMAND_SECONDS = 120
 
 const HAPROXY_FACTS = [balancerFact.name, haproxyFact.name]
 /**
- * The scripts that write and clear a drain's marker files.
- * They are recognized by their text, as a user's command may have the same name.
+ * The helper scripts that create and delete the files which mark a host as drained. We recognize the scripts by their text and
+ * not by their name, because a user's command could have the same name.
  */
 const MARKER_SCRIPTS: readonly unknown[] = [WRITE_MARKERS_SCRIPT, CLEAR_MARKERS_SCRIPT]
 
@@ -51,7 +51,7 @@ export function listUserDrainCommands({ goal, run }: Step): readonly Command[] {
 interface DrainTarget {
   readonly host: HostName
   readonly slug: string
-  /** How to reach the load balancer. `true` means the one that this playbook manages. */
+  /** The step group's `drain` setting. `true` means draining from the load balancer that this playbook manages. */
   readonly drain: DrainSpec | true
   readonly drainSeconds: number | undefined
   readonly topology: Topology

@@ -74,7 +74,9 @@ import {
 } from './questions.ts'
 import { draftUnresolvedOps } from './unresolvedOps.ts'
 
-/** A precondition that always fails, so that the run stops at a step that could not be built during planning. */
+/**
+ * A check that always fails. A step that could not be built during planning gets it as a precondition, so the run stops there.
+ */
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
@@ -91,7 +93,7 @@ export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonl
   return [vars, ...Object.values(hostVars)]
 }
 
-/** Cached, because a playbook is planned several times. */
+/** Returns the evaluator for the playbook's `${{ }}` expressions. Cached, because a playbook is planned several times. */
 export function getCachedExpressionLanguage(topology: Topology): ExpressionLanguage {
   const objectSharedByTopologyCopies = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
   return languageCache.getOrInsertComputed(objectSharedByTopologyCopies, () => {
@@ -101,7 +103,7 @@ export function getCachedExpressionLanguage(topology: Topology): ExpressionLangu
   })
 }
 
-/** The last two expansions of each playbook. */
+/** Caches the last two results of `expandSteps` for each playbook. */
 const expansionCache = new WeakMap<Topology, readonly { inputsKey: string; expansion: Expansion }[]>()
 
 /** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as an error. Has no side effects. */
@@ -193,7 +195,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
       }
     }
     const buildQuestion = (hosts: readonly HostName[]) => {
-      // A message may use a value that only the first host has.
+      // Ignore errors on all hosts but the first, because the prompt may use a value that the other hosts lack.
       const [first, ...others] = hosts.flatMap((host, i) => buildOn(host, i > 0))
       const decided = others.map(({ step }) => step).filter(({ requires }) => requires.length === 0)
       return first ? [{ ...first, step: mergeQuestions(first.step, decided) }] : []
@@ -211,8 +213,8 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     )
     return { ...entry, name, items, slug, steps: built.map(({ step }) => step), disruptions, actions }
   }
-  // Some steps are expanded last. One that prunes a folder must know which files the others create, and one that stops a
-  // unit must know whether they start it again.
+  // Two kinds of steps depend on the other steps, and so are built last. A step that prunes a folder must know which files the
+  // other steps create. A step that stops a systemd unit must know whether a later step starts the unit again.
   const expandedFirst = new Map(
     instances
       .filter(({ entry }) => !isPruneStep(entry) && !isStopStep(entry))
@@ -251,7 +253,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const withDrains = addDrainSteps(chosen, topology, readerOn, error => reportError(error.path, error))
   const findings = errors.flatMap(({ path, error }) => {
     if (!(error instanceof FailedFactError)) return [toFinding(path, error, error.help)]
-    // A fact may fail as long as `--only` leaves out the steps that use it.
+    // A command under `facts:` has failed. Ignore that if `--only` excludes the step that uses the command's result.
     const hosts = topology.only?.hosts ?? Object.keys(topology.hosts)
     if (!hosts.some(host => isLocationInSelectedSteps(path, host, topology))) return []
     return [toFinding(path, error, adviseOnFailedFact(error, path, allEntries))]
@@ -344,7 +346,7 @@ function buildHostStep(
   }
   let decidingQuery: FactRef | undefined
   const rememberMissingQuery = (error: UndecidedError): void => {
-    // Planning runs this query, and tries again.
+    // Remember which host query the step lacks. The planner runs that query, and then builds the step again.
     const query = error.missingQuery
     if (query && (GIT_AND_PRUNE_FACTS.has(query.fact) || spec.whole)) decidingQuery = query
     onUndecided(error)
@@ -369,8 +371,8 @@ function buildHostStep(
 }
 
 /**
- * Builds a step. While its `when` condition is undecided, returns undefined instead of an error about a missing value, or about
- * a variable that the condition tests, because the step may be skipped and never need the value.
+ * Builds a step. If its `when` condition cannot be evaluated yet, the step may end up being skipped. So in that case, an error
+ * about a missing value, or about a variable that the condition tests, is ignored and the result is undefined.
  */
 function draftStepToleratingMissingValue(
   action: ActionSpec,
@@ -406,10 +408,10 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: readonly
   return { fact: decidedFact.name, host, args, is: true }
 }
 
-/** The expected value of a check that only serves to have its query sent. */
+/** An expected value that matches any result. Used for a check whose only purpose is to make the planner run its query. */
 const ANY_ANSWER = {}
 
-/** The placeholder lists the secrets that the real step may use, so that runbook loads them in advance. */
+/** Builds a placeholder for a step that cannot be built yet. It lists the step's secrets, so that they are loaded in advance. */
 function draftPlaceholderStep(
   context: HostContext,
   action: ActionSpec,

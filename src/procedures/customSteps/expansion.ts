@@ -15,14 +15,17 @@ export interface ExpandedEntry extends StepEntry {
   readonly steps: readonly Step[]
   /** What each step does to units and packages, if anything. */
   readonly disruptions?: ReadonlyMap<StepId, readonly Disruption[]>
-  /** The action of each step that could be built. It differs between hosts if an expression gives all its keys. */
+  /**
+   * The action (such as `file` or `command`) of each step that could be built. Hosts can have different actions if the playbook
+   * computes the action's keys with an expression.
+   */
   readonly actions?: ReadonlyMap<StepId, ActionSpec>
 }
 
 export interface Expansion {
   readonly selectedEntries: readonly ExpandedEntry[]
   readonly unselectedEntries: readonly ExpandedEntry[]
-  /** For each group, the hosts on which its `last` condition is true. */
+  /** A step group's `last` condition picks the hosts that take their turn last. Maps each such group to those hosts. */
   readonly lastHosts?: ReadonlyMap<StepSpec, readonly HostName[]>
   readonly findings: readonly Finding[]
   /** Steps that could not be built yet, because they depend on a host's answer. */

@@ -2,7 +2,10 @@ import { quote } from '../../plan/quote.ts'
 import type { FailedFactError, KeyPath } from '../../steps/errors.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** A fact often runs a program that an earlier step installs. The advice then names the steps that must be applied first. */
+/**
+ * Returns advice for a failed command under `facts:`. Such a command often needs a package that an earlier step has yet to
+ * install, so the advice suggests applying the earlier package steps first.
+ */
 export function adviseOnFailedFact(
   { help = '' }: FailedFactError,
   usedAt: KeyPath,

@@ -24,7 +24,10 @@ import { listNeededPorts, type NeededPorts } from '../apply/os/neededPorts.ts'
 import { expandSteps } from './expand.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. That is an error for a rule with `from`. */
+/**
+ * Warns about `firewall` steps that have no effect, because the host's firewall is off and no step enables it. If such a step
+ * limits who may connect (`from`), the warning becomes an error.
+ */
 export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {
   const enabled = new Set(
     expanded.flatMap(({ steps }) => steps.filter(enablesFirewall).map(({ host }) => host)),
@@ -64,7 +67,7 @@ function enablesFirewall(step: Step): boolean {
 
 const listLimitedRules = (step: Step) => listRules([step]).filter(({ isOpen, from }) => isOpen && from !== '')
 
-/** True for a step whose `from` opens ports to exactly the address of one of these hosts. */
+/** True if the step adds a firewall rule whose source address (`from`) is exactly the address of one of these hosts. */
 export function admitsHost(
   step: Step,
   hosts: readonly HostName[],
@@ -84,7 +87,10 @@ function listPortsOfStacks(topology: Topology, host: HostName): readonly string[
     .map(({ port }) => port)
 }
 
-/** Refuses a rule with `from` for a port that Docker publishes on every address, now or with the playbook's stacks. */
+/**
+ * Reports an error if a firewall rule limits who may connect (`from`) to a port that Docker publishes to everyone, because Docker
+ * bypasses the rule. Covers ports that are published now, and ports that the playbook's stacks will publish.
+ */
 export function checkPublishedPorts(topology: Topology, { step, facts }: ForecastContext): readonly Caveat[] {
   const rules = listLimitedRules(step)
   const restriction = rules.length > 0 && findRestriction(step)
@@ -101,7 +107,7 @@ export function checkPublishedPorts(topology: Topology, { step, facts }: Forecas
   return [{ code: 'RB1603', message, help }]
 }
 
-/** The way in which a step makes a firewall stricter: it switches one on, or deletes rules. */
+/** Describes how a step makes a host's firewall stricter, for example by enabling the firewall or by deleting rules. */
 interface FirewallRestriction {
   readonly isEnabling: boolean
   readonly ruleChange: Omit<RemainingRulesArgs, 'needed'>
@@ -124,7 +130,8 @@ function findRestriction(step: Step): FirewallRestriction | undefined {
   const isDeleting = getProperty(check.is, 'rule') === false
   const without = isDeleting ? listRules([step]).map(({ port }) => port) : []
   const [from, zone] = [read('from'), read('zone')]
-  // A rule with `from` counts too: it implies that the port is closed to others, which may be false on a Docker host.
+  // Opening a port for some addresses (`from`) also counts as a restriction. The user expects the port to be closed to everyone
+  // else, which may not be true on a Docker host.
   if (!isDeleting && from === '') return undefined
   const ruleChange = { backend: read('backend'), from, without, ...(zone !== '' && { zone }) }
   return { isEnabling: false, ruleChange }
@@ -165,7 +172,10 @@ export function listFirewallQueries(topology: Topology): readonly FactRef[] {
   )
 }
 
-/** Refuses a step without `zone` that would open its ports in a different zone than the one that the host's address is in. */
+/**
+ * A `firewall` step without `zone` opens its ports in the firewalld zone of the default route. Reports an error if connections to
+ * the host's address arrive in a different zone.
+ */
 export function checkFirewalldZone(topology: Topology, context: ForecastContext): readonly Caveat[] {
   const { step, facts } = context
   const rules = listRules([step]).filter(({ isOpen, zone }) => isOpen && zone === undefined)
@@ -186,11 +196,11 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
   if (!restriction || !isPending(context)) return []
   const { host } = step
   const { isEnabling, ruleChange } = restriction
-  // There may be no answer: if the step's ports depend on host facts, the step was unknown when the queries were sent.
+  // The answer can be missing. If the step's ports depend on the host's state, they were not known yet when we sent the queries.
   const answer = lookUpAnswer(queryPortsBlockedAfter(restriction, topology, host), facts)
   const rules = listRules(listPendingSteps()).filter(({ isOpen }) => isOpen)
   const addressOf = (peer: HostName | undefined) => topology.hosts[peer ?? '']?.address
-  // Clients may arrive in any zone.
+  // `peer` is undefined for a port that clients use. Clients can connect through any firewalld zone, so every zone matches.
   const reaches = (peer: HostName | undefined, zone: string | undefined): boolean =>
     peer === undefined || doesFirewallRuleZoneCoverClient(topology, facts, host, addressOf(peer), zone)
   const isAffected = (peer: HostName | undefined, port: string): boolean =>

@@ -1,6 +1,7 @@
 /**
- * Orders steps across hosts. Consecutive steps with the same hosts form a stretch, which each host runs at its own pace.
- * This function defines the exceptions. Those waits are added last, since taking members down one at a time has priority.
+ * If consecutive playbook steps have the same hosts, each host normally works through them without waiting for the other hosts.
+ * This file adds the exceptions, in which a step waits until all hosts have finished the previous step. These dependencies are
+ * added last, because the dependencies that restart cluster members one at a time take priority.
  */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Step } from '../../plan/step.ts'
@@ -13,7 +14,8 @@ import { idsOf, type Placement, StepGraph, type Stretch } from './place.ts'
 const findLoop = ({ steps }: ExpandedEntry): string | undefined => steps[0]?.loop?.id
 
 function mustWaitForAllHosts(entry: ExpandedEntry, previous: ExpandedEntry, stretch: Stretch): boolean {
-  // The body of a loop over a runtime value counts as one step, since each host has its own items.
+  // If a loop's list is read during the run, each host has its own items. So hosts cannot wait for each other inside the loop,
+  // and the whole loop counts as one step.
   const loop = findLoop(entry)
   if (loop !== undefined && loop === findLoop(previous)) return false
   const body = loop === undefined ? [entry] : stretch.filter(one => findLoop(one) === loop)
@@ -29,7 +31,10 @@ function findRuntimeCondition({ steps }: ExpandedEntry): string | undefined {
   return steps.find(({ onlyFor }) => onlyFor?.some(({ fact }) => fact === CONDITION_FACT))?.given?.condition
 }
 
-/** True for a cleanup or a drain. These never wait for other hosts, whose failure must not keep this host closed or drained. */
+/**
+ * True for a `rescue` or `always` step, and for a step that drains a host or puts it back. Such steps never wait for other hosts,
+ * because another host's failure must not leave this host out of service.
+ */
 const keepsOwnPace = ({ steps: [step] }: ExpandedEntry): boolean =>
   step?.cleanup !== undefined || step?.kind === 'steps.drain'
 
@@ -67,14 +72,18 @@ export function addWaitsAcrossHosts(
   return { steps: graph.steps(), findings }
 }
 
-/** Makes a step wait for the earlier steps that do not themselves wait for it. */
+/** Makes the step `start` wait for the `earlier` steps. Skips steps that already depend on `start`, which would form a cycle. */
 function waitAsFarAsTurnsAllow(start: Step['id'], earlier: Stretch, graph: StepGraph): void {
   const dependents = graph.transitiveDependents([start])
   const possible = earlier.flatMap(({ steps }) => steps).filter(({ id }) => !dependents.has(id))
   graph.addDependencies(start, idsOf(listLastOfEachHost(possible)))
 }
 
-/** Reports that the order of two steps cannot be kept, if their conditions may select different hosts, as in a switchover. */
+/**
+ * Called when `entry` cannot wait for `previous` on all hosts. Reports an error if the two steps have different `when` conditions
+ * that are evaluated during the run. The steps may then run on different hosts and rely on their order, as in a switchover from a
+ * primary to a standby.
+ */
 function checkConditionsAreEqual(entry: ExpandedEntry, previous: ExpandedEntry): readonly Finding[] {
   if (findRuntimeCondition(entry) === findRuntimeCondition(previous)) return []
   const message = `'${entry.name}' may run on one host before '${previous.name}' has run on another, because members go down one at a time`

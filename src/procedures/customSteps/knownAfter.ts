@@ -28,8 +28,9 @@ interface RuntimeFact {
 }
 
 /**
- * A `facts:` entry with the key `after` can be read only once the steps that it names have run.
- * Lists those steps in `knownAfter` of each step that uses the entry. Reports an error if a use could come before them.
+ * An entry under the playbook's `facts:` can have the key `after`, which names steps that must run before the entry's command.
+ * For each step that uses such an entry, stores the named steps in `knownAfter`, and reports an error if it could run before
+ * them.
  */
 export function linkRuntimeFacts(
   allSteps: readonly Step[],
@@ -53,7 +54,7 @@ export function linkRuntimeFacts(
   const factsByStep = new Map<StepId, readonly RuntimeFact[]>()
   const listFactsIn = (...parts: readonly unknown[]): readonly RuntimeFact[] =>
     [...new Set(collectFactKeys(parts))].flatMap(key => runtimeFactsByKey.get(key) ?? [])
-  /** The facts that are used as more than a loop's list, which may be larger. */
+  /** The values whose size must be limited. A value that serves only as the list of a `forEach` loop may be larger. */
   const limited = new Set<RuntimeFact>()
   for (const step of allSteps) {
     const values = listFactsIn(step.goal, step.run, step.onlyFor, step.undo)
@@ -64,7 +65,10 @@ export function linkRuntimeFacts(
   const listAncestors = (id: StepId): ReadonlySet<StepId> =>
     findReachable([id], next => byId.get(next)?.needs ?? [])
   const siblings = new Map(expanded.flatMap(({ steps }) => steps.map(({ id }) => [id, steps] as const)))
-  /** Extra dependencies for steps that use a fact from another host, because hosts do not otherwise wait for each other. */
+  /**
+   * Extra dependencies for steps that use a value from another host. Without them, a step could run before that host has the
+   * value.
+   */
   const addedNeeds = new Map<StepId, StepId[]>()
   const tooEarly = expanded.flatMap(({ path, steps, name }) => {
     const unavailable = steps.flatMap(({ id }) => {

@@ -16,7 +16,10 @@ export function createByteCounter() {
   }
 }
 
-/** A playbook that exceeds a size limit expands to no steps and one error. Other errors of steps are collected, not thrown. */
+/**
+ * Turns an error that aborts the expansion of all steps, such as an exceeded size limit, into a result with no steps and that one
+ * error. Errors in individual steps are not thrown, and so do not get here.
+ */
 export function reportThrownErrorAsFinding(expandPlaybookSteps: () => Expansion): Expansion {
   try {
     return expandPlaybookSteps()

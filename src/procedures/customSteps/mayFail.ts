@@ -4,7 +4,10 @@ import type { ExpandedEntry } from './expansion.ts'
 
 const WHOLE_PLAYBOOK = ''
 
-/** Sets on each step how many hosts may fail, from the playbook-wide limit or else from the innermost group with `mayFail`. */
+/**
+ * Stores on each step how many hosts may fail without stopping the run (`mayFail`). A limit for the whole playbook takes
+ * precedence over the limit of the innermost step group.
+ */
 export function attachFailedHostLimitsToSteps(
   expanded: readonly ExpandedEntry[],
   { mayFail: maxFailedHosts }: Topology,

@@ -71,7 +71,10 @@ function findEarlierStepsNamedInOnChange<Entry extends StepEntry>(
 
 const STEP_LISTS: readonly unknown[] = ['steps', 'rescue', 'always']
 
-/** Only steps written above an `onChange` can trigger it, so all iterations of a loop count as one step. */
+/**
+ * True if the first step stands above the second step in the playbook file. An `onChange` step can be triggered only by steps
+ * above it. All iterations of a loop have the same position.
+ */
 function isWrittenBefore({ path }: StepEntry, { path: later }: StepEntry): boolean {
   const i = path.findIndex((key, depth) => key !== later[depth])
   const rank = (key: unknown): number => (typeof key === 'number' ? key : STEP_LISTS.indexOf(key))
@@ -95,7 +98,10 @@ function isInSameIteration(handler: ExpandedEntry, trigger: ExpandedEntry): bool
   return sharedLoops.every((_, loopDepth) => handler.items[loopDepth] === trigger.items[loopDepth])
 }
 
-/** Makes each step write a marker file for every `onChange` handler that it triggers, before it changes anything. */
+/**
+ * A step with `onChange` runs if a marker file exists on the host. This function makes each step that is named in an `onChange`
+ * write that marker file just before the step changes anything.
+ */
 export function addTriggerMarkers(
   expanded: readonly ExpandedEntry[],
   playbook: string,
@@ -122,14 +128,14 @@ export function addTriggerMarkers(
 }
 
 /**
- * Makes the steps of a group with `onChange` run only if the marker of the group's last step is set.
- * Steps that have their own marker for that `onChange` are left alone.
+ * If a step group has `onChange`, the marker file that triggers the group belongs to its last step. This function makes the
+ * group's other steps run only if that file exists. It skips steps that have their own marker file for the same `onChange`.
  */
 export function skipStepsOfGroupsThatAreNotDue(
   expanded: readonly ExpandedEntry[],
   reportError: (path: KeyPath, error: StepError) => void,
 ): readonly ExpandedEntry[] {
-  // Iterate backwards, so that the last step of each iteration of a group is seen before its other steps.
+  // Iterate backwards, because each step needs the marker file of its group's last step in the same loop iteration.
   const closingSteps = new Map<StepSpec, ReadonlyMap<HostName, Step>>()
   const withConditions = expanded.toReversed().map(entry => {
     const owner = findOwnerOfOnChange(entry).spec
@@ -166,7 +172,10 @@ function addOpThatMarksHandlersPending(step: Step, slug: string, markerNames: re
   }
 }
 
-/** If an earlier operation fails, such as the validation of a config file, no `onChange` step is triggered. */
+/**
+ * Inserts the operation that triggers `onChange` steps just before the first operation that changes the host. That way, a failure
+ * before any change, such as a config file that fails validation, triggers nothing.
+ */
 function insertBeforeFirstChange(markerOp: Op, run: readonly Op[]): readonly Op[] {
   const index = run.findIndex(op => !isHarmlessOp(op))
   return index < 0 ? run : [...run.slice(0, index), markerOp, ...run.slice(index)]

@@ -1,7 +1,7 @@
 /**
- * Makes custom steps take the members of a group down one host at a time.
- * Each outage waits for the previous one, and ends when its members have rejoined their groups.
- * The plan's quorum lines and refusals are derived from the steps' `during` and `afterwards`.
+ * The user's steps can stop or restart cluster members, such as swarm managers. This file makes that happen on one host at a
+ * time: each host's downtime (an "outage") starts only after the members on the previous host have rejoined their cluster.
+ * It also sets the steps' `during` and `afterwards` fields, from which the planner works out whether a quorum would be lost.
  */
 import type { Member } from '../../compile/member.ts'
 import type { Product } from '../../compile/product.ts'
@@ -104,7 +104,8 @@ export function takeMembersDownOneAtATime(
       update(first.id, ({ run }) => ({ run: [...buildWaitForPeersNeededForQuorum(outage), ...run] }))
   }
   delayTriggersUntilPeerIsBack(ofGroups, sorted, listAncestors, addNeed)
-  // Services cannot be awaited while another node is down too, and a cleanup must not wait for them.
+  // After a node's downtime, we wait for its swarm services to recover. That is impossible while another node is down too, and
+  // `rescue` and `always` steps must not be delayed by such a wait.
   const canAwaitServices = (outage: Outage): boolean =>
     overlaps.get(outage)?.length === 0 && outage.last !== undefined && !outage.last.cleanup
   for (const outage of outages) {
@@ -122,7 +123,8 @@ export function takeMembersDownOneAtATime(
     for (const { id } of outage.causes)
       update(id, ({ risk }) => ({ during, interrupts, risk: risk === 'none' ? 'interrupts' : risk }))
   }
-  // A playbook that drains hosts, by `drain` or by commands on the balancers, decides itself when they get clients again.
+  // We normally wait until the load balancers send traffic to a restarted member again. Skip that wait if the playbook controls
+  // the traffic itself, by `drain` or by running commands on a load balancer.
   const commandHosts = new Set(steps.filter(({ kind }) => kind === 'step.command').map(({ host }) => host))
   const repairedByEarlierSteps = new Set<string>()
   const findings = ofGroups.flatMap(outage => {
@@ -201,7 +203,10 @@ function describeRestartOrder(group: NonNullable<Member['group']>, outage: Outag
   return `, one at a time, each healthy before the next${leaderNote}`
 }
 
-/** Refuses to take a member down while a peer has an unexplained fault, since the same change may have caused that fault. */
+/**
+ * Reports an error if a step would take a cluster member down while another member is faulty for an unknown reason. The same
+ * change may have caused that fault, and would then break this member too.
+ */
 function refuseOutageWhileAPeerIsFaulty(
   outage: Outage,
   repairedByEarlierSteps: ReadonlySet<string>,
@@ -219,7 +224,10 @@ function refuseOutageWhileAPeerIsFaulty(
   })
 }
 
-/** True if a single command restarts the engine, survives that restart, and has its stdin free to receive the unlock key. */
+/**
+ * A swarm manager with autolock needs its unlock key after a restart. Returns true if the restart command can hold the key
+ * meanwhile. That requires a single step that is not a reboot, and whose stdin is free to receive the key.
+ */
 function canKeepUnlockKeyAcrossRestart(outage: Outage, entry: ExpandedEntry | undefined): boolean {
   const { first: stopStep, last: startStep } = outage
   const isSingleRestartStep = stopStep === startStep
@@ -239,7 +247,10 @@ function reportAutolockWithoutKey({ members }: Outage, { path, name }: ExpandedE
   })
 }
 
-/** Ignores the goals of steps that may not run: all built-in steps under `--only`, and any goal on a host that did not answer. */
+/**
+ * Predicts the cluster's state after the built-in steps among `earlierSteps`, by assuming that they succeed. Ignores effects that
+ * may not happen: all effects if `--only` is given, and effects on hosts that did not respond.
+ */
 function forecastClusterAfterBuiltInSteps(
   earlierSteps: readonly Step[],
   topology: Topology,
@@ -257,8 +268,8 @@ function forecastClusterAfterBuiltInSteps(
 }
 
 /**
- * Makes each outage wait for the end of the earlier ones. Returns, for each outage, the others that unavoidably overlap it: they
- * never end, or the playbook ends them only after this one has begun.
+ * Adds dependencies so that each host's downtime (outage) starts after the earlier outages have ended. That is impossible if an
+ * earlier outage never ends, or if the playbook ends it later. Returns, for each outage, the outages that therefore overlap it.
  */
 function chainOutages(
   outages: readonly Outage[],
@@ -285,7 +296,10 @@ function chainOutages(
   return overlaps
 }
 
-/** Lists the groups of an outage, each with its members on other hosts: all of them, and those that stay up. */
+/**
+ * For each cluster that loses a member in this host's downtime, lists the cluster's members on other hosts. `all` has all of
+ * those members, and `staying` omits the members that are down at the same time.
+ */
 function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[] = []) {
   const affectedGroups = [...outage.members].flatMap(member => member.group ?? [])
   const groupsByName = new Map(affectedGroups.map(group => [group.name, group]))
@@ -307,8 +321,8 @@ function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, ho
 }
 
 /**
- * Waits for the unreachable peers, if the reachable ones cannot keep the quorum by themselves once they have started.
- * A plan that excludes these peers with `--without` then skips the outage.
+ * Some cluster members were unreachable during planning. If the reachable members cannot keep the quorum without them, returns an
+ * operation that waits for the unreachable members. Excluding those hosts with `--without` then also skips the step that waits.
  */
 function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
   const { facts } = outage.expectedCluster
@@ -324,9 +338,10 @@ function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
 }
 
 /**
- * Plans the waits before and after an outage. The wait before it also catches a member that has failed since planning, or that a
- * killed run did not see return. Only two things are awaited: checks that passed before, and members that were down and that the
- * plan brings back. Nothing is awaited in a group that the plan leaves without a quorum.
+ * Builds the health checks to wait for before and after a host's cluster members go down. Waiting beforehand catches a member
+ * that has failed since planning, or that an interrupted run left down.
+ * We wait only for checks that are expected to pass: they passed during planning, or the plan repairs their member. If the plan
+ * leaves a cluster without a quorum, we wait for nothing.
  */
 function planWaits(
   outage: Outage,
@@ -375,7 +390,10 @@ function planWaits(
   }
 }
 
-/** Extends the step that ends an outage. Its rollback waits as well, if it takes the members down once more. */
+/**
+ * Appends `waits` to the step that brings a host's cluster members back up, so that the step waits until they are healthy. If
+ * rolling the step back restarts the members again, the rollback gets the same waits.
+ */
 function addReturn(
   step: Step,
   { first, members, expectedCluster }: Outage,
@@ -387,7 +405,8 @@ function addReturn(
     if (isDownInLiveGroup) return up
     return up.filter(check => !isFirstStep && checkHolds(check, expectedCluster.facts))
   })
-  // Rolling back a restart leaves a stopped unit stopped. Start it explicitly, because the run may have made the member fail.
+  // The rollback of a restart does not start a stopped systemd unit. But the change that is being rolled back may have crashed
+  // the unit, so start it explicitly.
   const units = kind === 'step.service' ? dropDuplicates([...members].map(({ livesOn }) => livesOn.unit)) : []
   const starts = units.map(unit => buildStartOp(unit, 300))
   return {
@@ -400,7 +419,10 @@ function addReturn(
   }
 }
 
-/** Warns if all members of a group are down at once. A group with a quorum is skipped, since RB0868 refuses that case earlier. */
+/**
+ * Warns if the steps take down all instances of a redundant service at the same time. Skips services that need a quorum, because
+ * the quorum check (error RB0868) has already refused such a plan.
+ */
 function warnIfLastServingMemberGoesDown(
   outage: Outage,
   ongoingOutages: readonly Outage[],

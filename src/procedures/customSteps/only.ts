@@ -59,8 +59,8 @@ const withLoopRepeated = (step: Step): Step =>
   step.loop ? { ...step, loop: { ...step.loop, repeats: true } } : step
 
 /**
- * Leaves out the steps that earlier runs have finished, for `resume --edited`.
- * Keeps those from the step on at which the plan restarts.
+ * For `runbook resume --edited`, removes the steps that the earlier runs have finished. If the user asked to run again from a
+ * certain step, that step and all later steps are kept.
  */
 export function withoutFinishedSteps(
   entries: readonly ExpandedEntry[],
@@ -69,11 +69,12 @@ export function withoutFinishedSteps(
   if (continues === undefined) return entries
   const finished = new Set(continues.finished)
   const { repeatsFrom = '' } = continues
-  // If a step file is used twice, the name occurs twice. Take the last occurrence that the run has finished.
+  // The step to run again from is given by name. If a file of steps is included twice, the name occurs twice, so use the last
+  // occurrence that the run has finished.
   const begunIds = finished.union(new Set(continues.finished.map(getTemplateId)))
   const begun = entries.filter(({ steps }) => steps.some(({ id }) => begunIds.has(id)))
   const restart = begun.flatMap(entry => findStepOrGroupCalled(repeatsFrom, entry) ?? []).at(-1)
-  // A step in a loop is named together with its item, as the plan shows it.
+  // For a step in a loop, the user gives the title that the plan shows, which includes the loop item.
   const hasTitle = ({ title, host }: Step): boolean =>
     [repeatsFrom, `${repeatsFrom} on ${host}`].includes(title)
   const restartIndex = entries.findIndex(({ groups, spec, steps }) =>
@@ -81,7 +82,8 @@ export function withoutFinishedSteps(
   )
   return entries.flatMap((entry, i) => {
     const isRepeated = restartIndex >= 0 && i >= restartIndex
-    // Fill in the first run's start time, so that the plan looks at the paths that the finished steps have really created.
+    // Paths can contain the run's start time. `fillStartTime` inserts the start time of the original run, so that the remaining
+    // steps use the paths that the finished steps created.
     const open = isRepeated
       ? entry.steps.map(withLoopRepeated)
       : entry.steps.filter(({ id }) => !finished.has(id))

@@ -1,6 +1,6 @@
 /**
- * Moves the built-in steps that bootstrap a group or change its members, so that they run after the custom steps that install the
- * members, and before those that start them.
+ * For a clustered service that the playbook declares, the user's steps install and start the members, while built-in steps
+ * bootstrap the cluster and add or remove members. This file moves those built-in steps between the installation and the start.
  */
 import type { Member } from '../../compile/member.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -28,8 +28,8 @@ export function moveMembershipStepsBeforeStarts(
 }
 
 /**
- * The membership steps wait for everything that precedes the start of a member that is down, and for the firewall rules that
- * admit it. The start of every member waits for the membership steps.
+ * Reorders the steps of one cluster. The steps that bootstrap the cluster or change its membership now run before any member is
+ * started. They run after the steps that prepare the members that are down, including firewall rules that admit those members.
  */
 function moveMembershipStepsOfGroup(
   steps: readonly Step[],
@@ -70,7 +70,10 @@ function listStepsThatStartMember(member: Member, expanded: readonly ExpandedEnt
   })
 }
 
-/** Returns a lookup of the membership steps that precede a step. Different members are up before and after each of them. */
+/**
+ * Returns a function that lists which steps before a given step bootstrap a cluster or change its membership. Each such step
+ * changes which members are up, so steps on different sides of it see different clusters.
+ */
 export function createLookupOfEarlierMembershipSteps(
   steps: readonly Step[],
   members: readonly Member[],

@@ -64,7 +64,10 @@ export function listQueriesForRenamedHandlers(topology: Topology, facts: Facts):
 const getMarkerName = ({ fact, args }: Check): MarkerName | undefined =>
   fact === PENDING_MARKERS_FACT ? (getProperty(args, 'step') as MarkerName) : undefined
 
-/** Finds the new name of a renamed `onChange` step: the only handler that is now triggered by the same changes. */
+/**
+ * An earlier run triggered an `onChange` step that the playbook no longer has. Finds out whether that step was renamed: if the
+ * same changes now trigger exactly one step, that step is taken as the successor.
+ */
 function findSuccessor(orphan: Orphan, topology: Topology, facts: Facts) {
   const causes = Object.keys(lookUpAnswer(askForCauses(topology, orphan), facts) ?? {})
   const triggers = expandSteps(topology, facts).selectedEntries.filter(({ slug }) => causes.includes(slug))
@@ -94,8 +97,8 @@ export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonl
 }
 
 /**
- * Transfers each pending marker of a renamed `onChange` step to its new name.
- * Discards the others: the playbook has accepted RB0918.
+ * An earlier run may have triggered an `onChange` step that never ran, and that the playbook no longer has. Adds steps that pass
+ * the trigger on to the renamed step. If there is no renamed step, the trigger is dropped; the user has accepted error RB0918.
  */
 export function withStepsForOrphanedMarkers(
   steps: readonly Step[],

@@ -11,7 +11,7 @@ import type { HostName, Step } from '../../plan/step.ts'
 import type { Disruption, UnitEffect } from '../../steps/kinds/disruptions.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** The expected state of the cluster when a step begins, after the built-in steps that it waits for. */
+/** The predicted state of the cluster when one of the user's steps begins, assuming that the earlier built-in steps succeed. */
 export interface ExpectedCluster {
   readonly facts: Facts
   readonly membersByHost: ReadonlyMap<HostName, readonly Member[]>
@@ -25,25 +25,27 @@ export interface DisruptingStep {
   readonly mayRun: () => boolean
 }
 
-/** The period in which members on one host are down: a single step, or all steps from a stop to the next start. */
+/**
+ * The downtime of the cluster members on one host. It spans a single step such as a restart, or all steps from a stop to a start.
+ */
 export interface Outage {
   readonly first: Step
   readonly mayRun: () => boolean
   readonly expectedCluster: ExpectedCluster
   readonly members: Set<Member>
-  /** The steps that take a member down. */
+  /** The steps that stop or restart a cluster member. */
   readonly causes: Step[]
-  /** The step after which all members run again. Absent if the plan leaves one stopped. */
+  /** The step that ends the downtime. Absent if the plan leaves a cluster member stopped. */
   last?: Step
 }
 
-/** An outage that has not ended yet, with the units that are stopped. */
+/** A host's downtime that no step has ended yet, with the systemd units that are still stopped. */
 interface OpenOutage {
   readonly outage: Outage
   readonly stopped: Map<string, UnitEffect>
 }
 
-/** @param steps in the order of their dependencies */
+/** Finds the periods in which the steps take cluster members down. @param steps must be sorted so that dependencies come first */
 export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[] {
   const outages: Outage[] = []
   const ongoing = new Map<HostName, OpenOutage>()
@@ -85,8 +87,8 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
 }
 
 /**
- * A member that is not running has no outage, unless it is down in a live group.
- * The step that brings it back then counts as a restart.
+ * Returns what a step does to a cluster member, such as stopping or restarting it. A member that is already stopped is normally
+ * unaffected. But if the rest of its cluster is working, the step that starts the member counts as a restart.
  */
 function findEffectOnMember(
   disruption: Disruption,
@@ -98,7 +100,8 @@ function findEffectOnMember(
   const effect = findEffectOnMemberUnit(disruption, livesOn, expected)
   if (!contradictsExpectedJson(running.is, expected.get(factKey(running)))) return effect
   if (!isDownInLiveGroup || (effect !== 'start' && effect !== 'restart') || !step.mayRun()) return undefined
-  // A new member is often started before its settings are written, and can join only after the restart that follows them.
+  // Playbooks often start a new member, then write its configuration, then restart it. The member can join its cluster only after
+  // that restart, so ignore the first start.
   const restartsMember = (later: DisruptingStep): boolean =>
     later.step.host === host &&
     later.disruptions.some(
@@ -111,8 +114,8 @@ function findEffectOnMember(
 }
 
 /**
- * If an outage's group has no quorum, lists the steps that start its stopped members.
- * These must run before the outage, which could otherwise destroy the majority that the first of them restores.
+ * If a cluster has lost its quorum, lists the steps that start its stopped members on other hosts. Those steps must run before
+ * this host goes down. Otherwise, this host's downtime could destroy the majority that has just been restored.
  */
 export function listStartsOfStoppedPeers(
   { first, members, expectedCluster: { facts: expected, membersByHost } }: Outage,
@@ -136,13 +139,13 @@ export function listStartsOfStoppedPeers(
   return starts.map(({ step }) => step)
 }
 
-/** True if the disruption starts or restarts the member's unit by its name. */
+/** True if a step explicitly starts or restarts the member's systemd unit. A reboot or a package upgrade does not count. */
 export function startsUnitOf({ livesOn }: Member, disruption: Disruption): boolean {
   const effect = findEffectOnMemberUnit(disruption, livesOn, new Map())
   return disruption.on !== 'host' && 'unit' in disruption.on && (effect === 'start' || effect === 'restart')
 }
 
-/** True if the last of the steps that start or stop a member's unit stops it. */
+/** True if the playbook's steps stop the member's systemd unit and do not start it again. */
 export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn }: Member): boolean {
   const disruptionsOfHost = entries.flatMap(({ steps, disruptions }) => {
     const stepsOfHost = steps.filter(step => step.host === host && !step.cleanup)
@@ -154,8 +157,8 @@ export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn
 }
 
 /**
- * Lists the hosts on which steps may take a member down, judging by the playbook alone.
- * A package that is merely to be present or absent does not count, since it usually is so already.
+ * Lists the hosts on which the playbook's steps may stop or restart a cluster member, without querying any host. Installing or
+ * removing a package does not count unless a version is given, because the package is usually in that state already.
  */
 export function listHostsThatMayGoDown(
   entries: readonly ExpandedEntry[],
@@ -176,7 +179,10 @@ export function listHostsThatMayGoDown(
   return new Set(steps.map(({ host }) => host))
 }
 
-/** Returns what a disruption does to the unit that a member depends on. A reload that keeps serving counts as a start. */
+/**
+ * Returns what a step's action (on a unit, a package or the whole host) does to the member's systemd unit. A reload counts as a
+ * start if the unit keeps serving during reloads, and as a restart otherwise.
+ */
 function findEffectOnMemberUnit(
   disruption: Disruption,
   member: SystemDependencies,

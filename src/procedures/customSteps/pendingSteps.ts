@@ -4,7 +4,7 @@ import { sortByDependencies } from '../../plan/order.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
-/** Lists the steps that may have something to do, in order. */
+/** Lists the steps that may have to run, in dependency order. Omits steps whose hosts are known to need no change. */
 export function listPendingSteps(
   all: readonly Step[],
   { name, hosts }: Topology,

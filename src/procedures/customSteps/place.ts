@@ -11,14 +11,14 @@ export interface Placement {
   readonly findings: readonly Finding[]
 }
 
-/** Consecutive entries that have the same hosts. */
+/** Consecutive playbook steps that run on the same hosts. */
 export type Stretch = readonly ExpandedEntry[]
 
 /**
  * Inserts the user's steps among the built-in steps, by adding dependencies. Below, X is a product, such as UCP, or a step kind.
  * - A step with `before: X` runs just before X, once everything that X depends on is done.
  * - A step with `after: X` runs just after X, before anything that depends on X.
- * - A step with neither key runs last, but before the products that custom steps install.
+ * - A step with neither key runs last. Only the built-in steps for services that the user's steps install come later.
  * Steps at the same position keep their playbook order.
  * If two consecutive steps run on different hosts, the second waits until the first has finished on all its hosts.
  * @param kinds returns every step kind that a plan of this playbook can contain
@@ -46,7 +46,7 @@ export function insertPlaybookSteps(
   const groups = Map.groupBy(expanded, ({ spec }) =>
     JSON.stringify([spec.after ?? null, spec.before ?? null]),
   )
-  // Insert steps with `before` or `after` first, so that steps without a position end up after them too.
+  // Steps without `before` or `after` run at the end of the plan. Insert them last, so that they follow all other inserted steps.
   const ordered = [...groups.values()].sort((a, b) => Number(isPlacedLast(a)) - Number(isPlacedLast(b)))
   for (const group of ordered) {
     const [first] = group
@@ -88,7 +88,9 @@ export function insertPlaybookSteps(
   return { steps, findings, stretches }
 }
 
-/** If linking two sets of steps directly needs more dependencies than this, one intermediate step is inserted between them instead. */
+/**
+ * Making M steps wait for N steps takes M × N dependencies. Above this limit, we put one empty step between the two sets instead.
+ */
 const MAX_DIRECT_DEPENDENCIES = 1000
 
 interface InsertionWindow {
@@ -97,8 +99,8 @@ interface InsertionWindow {
 }
 
 /**
- * Finds where to insert a step that must run before or after the setup of a product, such as UCP.
- * If the plan has no steps for that product, the step goes where they would have been, next to a neighboring product's steps.
+ * Finds the position for a step with `before` or `after` that names a product, such as UCP. If the plan has no steps for that
+ * product, uses the position where they would have been: after the previous product's steps, or else before the next product's.
  */
 function findNeighbourStepsForInsertion(
   side: 'after' | 'before',
@@ -161,7 +163,10 @@ function insertGroup(
   return stretches
 }
 
-/** Merges the iterations of a `forEach` step into one entry, so that hosts need not wait for each other after every item. */
+/**
+ * Merges the iterations of a `forEach` step into a single list of steps, so that hosts do not wait for each other after each
+ * item.
+ */
 function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
   const mergedEntries: (ExpandedEntry & { readonly steps: Step[] })[] = []
   for (const entry of expanded) {
@@ -173,7 +178,10 @@ function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): re
   return mergedEntries
 }
 
-/** True if `entry` is for other hosts of a group with `atOnce`. Two batches adjoin if the loop is the group's only step. */
+/**
+ * True if `entry` starts the next batch of hosts in a rolling update (`atOnce`). If a loop is the only step being rolled out, its
+ * iterations for two batches directly follow each other, and must not be merged.
+ */
 function beginsNextBatch(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
   const runsInBatches = entry.groups.some(({ atOnce }) => atOnce !== undefined)
   if (!runsInBatches) return false
@@ -202,8 +210,9 @@ export class StepGraph {
     if (step !== undefined) this.#steps.set(id, { ...step, needs: [...new Set([...step.needs, ...more])] })
   }
   /**
-   * Returns the steps to wait for: `ids`, or one new step that waits for all of `ids` if many steps depend on them.
-   * Without that extra step, the number of dependencies would grow quadratically.
+   * Returns the dependencies for steps that must wait for all steps in `ids`. Usually that is `ids` itself. With many steps on
+   * both sides, the number of dependencies would grow quadratically, so we add one empty step that waits for `ids`, and return
+   * that step.
    */
   joinWithBarrierIfMany(
     ids: readonly StepId[],
@@ -215,7 +224,10 @@ export class StepGraph {
     this.add(barrierStep)
     return [barrierStep.id]
   }
-  /** Returns the steps that an insertion between `after` and `before` waits for, and those that wait for it. */
+  /**
+   * For new steps that must run after the steps in `after` and before the steps in `before`, returns the existing steps that they
+   * must wait for (`dependencies`), and the existing steps that must wait for them (`dependents`).
+   */
   neighboursOfGap(after: readonly StepId[] | undefined, before: readonly StepId[] | undefined) {
     if (after && before) return { dependencies: this.lastOf(after), dependents: this.firstOf(before) }
     if (after) return { dependencies: this.lastOf(after), dependents: this.firstDependentsOf(after) }

@@ -18,8 +18,8 @@ const isPassive = ({ actions }: StepSpec): boolean =>
   actions.some(({ kind }) => PASSIVE_ACTIONS.includes(kind))
 
 /**
- * If the playbook does not declare `procedure`, this is a guess.
- * The guess only affects which conflicts and warnings are reported.
+ * True if the playbook is a task to carry out, such as a release, rather than a desired state. Unless the playbook declares
+ * `procedure`, we guess from its steps. A wrong guess affects only which conflicts and warnings are reported.
  */
 export function isProcedure({ procedure, steps = [], ucp, swarm, registry }: Topology): boolean {
   if (procedure) return true
@@ -31,7 +31,10 @@ export function isProcedure({ procedure, steps = [], ucp, swarm, registry }: Top
   return changes.filter(isCommandWithoutCheck).length >= Math.max(2, changes.length / 2)
 }
 
-/** Splits a procedure at the steps that may make use of a temporary edit. */
+/**
+ * A playbook may edit a file, run a command, and then revert the edit on purpose. So conflicting edits are reported only within a
+ * phase. This function splits the steps into phases, at each step that runs a program, waits or checks something.
+ */
 export function splitIntoPhases(entries: readonly ExpandedEntry[]): readonly (readonly ExpandedEntry[])[] {
   const phases: ExpandedEntry[][] = [[]]
   for (const entry of entries) {
@@ -45,8 +48,8 @@ export function splitIntoPhases(entries: readonly ExpandedEntry[]): readonly (re
 }
 
 /**
- * The planner assumes that one line edit does not affect another.
- * If a procedure's edits conflict, marks them as affecting each other.
+ * The planner assumes that `line` steps do not affect each other. But a playbook that carries out a task may edit a line and
+ * revert the edit later. In that case, this function declares that the `line` steps do affect each other.
  */
 export function markTemporaryEdits(entries: readonly ExpandedEntry[], topology: Topology) {
   if (!isProcedure(topology) || checkLineConflicts(entries).length === 0) return entries

@@ -2,9 +2,9 @@
  * The steps that users write under `steps:` in a playbook. Read in this order:
  * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
  * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
- * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
- *    `hostOrder.ts` says where hosts wait for each other.
- * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds forecast on the hosts.
+ * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` restarts cluster members one at a time.
+ *    `hostOrder.ts` decides where hosts wait for each other.
+ * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` predicts problems that the steps will cause on the hosts.
  */
 import { buildProductSteps } from '../../compile/compile.ts'
 import { emptyProduct } from '../../compile/idle.ts'
@@ -39,7 +39,10 @@ import { rankForRollingRestartLowestFirst } from './turns.ts'
 import { listHandlersExcludedByOnlyFlag } from './unselectedHandlers.ts'
 import { refuseOutagesInLoops } from './runtimeLoops.ts'
 
-/** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
+/**
+ * Wraps the user's `steps:` in the `Product` interface, through which the planner also gets the steps that install Docker or UCP.
+ * Await `loadStepTools()` before using the result.
+ */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
   const placeSteps = (topology: Topology, facts: Facts): GuardedPlacement =>
     insertUserStepsAmongBuiltInSteps(topology, facts, buildProductSteps(topology, products, facts), products)
@@ -75,7 +78,8 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     place({ topology, facts }, stepsByProduct) {
       const builtIn = stepsByProduct.filter(({ name }) => name !== 'steps')
       const { steps } = insertUserStepsAmongBuiltInSteps(topology, facts, builtIn, products)
-      // With `--only`, a step that was merely not selected would look removed.
+      // Clean up after steps that were deleted from the playbook. Skip that with `--only`, where unselected steps would look
+      // deleted.
       const all =
         topology.only === undefined
           ? [
@@ -104,7 +108,7 @@ function insertUserStepsAmongBuiltInSteps(
   )
   const rank: RankHosts = (hosts, group) => {
     const byMembers = rankForRollingRestartLowestFirst(members.filter(({ host }) => hosts.includes(host)))
-    // A member that is down already goes first in any case.
+    // A host whose cluster member is already down (negative rank) goes first, even if the playbook's `last` condition selects it.
     const isLast = byMembers >= 0 && lastHosts?.get(group)?.some(host => hosts.includes(host))
     return isLast ? members.length + 1 : byMembers
   }
@@ -125,7 +129,7 @@ function insertUserStepsAmongBuiltInSteps(
   }
 }
 
-/** Selects the findings that depend on the hosts' answers. Validation has already reported the others. */
+/** Selects the errors and warnings that depend on the hosts' state. All others were reported when the playbook was validated. */
 function selectHostDependentFindings({ findings, ofPlan }: GuardedPlacement): readonly Finding[] {
   return [...findings.filter(finding => means(finding, 'skippedStep')), ...ofPlan]
 }

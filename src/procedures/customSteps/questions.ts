@@ -1,6 +1,6 @@
 /**
- * A `pause` prompts once for all its hosts, or once per batch.
- * Its step is assigned to the first of those hosts that is in the run.
+ * A `pause` step prompts once for all its hosts, or once per batch in a rolling update. Every plan step needs a host, so the
+ * prompt is assigned to the first of those hosts that takes part in the run.
  */
 import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -20,8 +20,9 @@ export const isQuestionForAllHosts = ({ actions: [action] }: StepSpec): boolean 
   action?.kind === 'pause' || action?.kind === 'manual'
 
 /**
- * Adds the question of `confirm`. Such steps run one at a time, so that the operator has one question before them.
- * @param readText returns undefined while the hosts have not been queried
+ * Adds a prompt to the start of a step that has `confirm`. Such steps run one at a time, so that the operator sees only one
+ * prompt at a time.
+ * @param readText evaluates the expressions in the prompt. It returns undefined if that needs a host that was not queried yet.
  */
 export function withConfirmation(
   step: Step,
@@ -55,8 +56,8 @@ export function listHostsOfEachQuestion(
 const getMessage = ({ run: [op] }: Step): Value => (op && 'ask' in op ? (op.shows ?? op.ask) : '')
 
 /**
- * Adds the other hosts' messages to the first host's prompt if they differ.
- * The prompt is skipped only if every host would skip it.
+ * Merges the per-host copies of a `pause` step into one prompt. If the hosts' messages differ, the prompt shows each message. The
+ * prompt is skipped only if its condition is false on every host.
  */
 export function mergeQuestions(first: Step, others: readonly Step[]): Step {
   const { onlyFor, ...step } = first
@@ -82,8 +83,9 @@ const isQuestionBeforeChanges = ({ kind, goal, opaque }: Step): boolean =>
 const canChangeHost = ({ kind, barrier }: Step): boolean => !barrier && !PASSIVE_STEP_KINDS.includes(kind)
 
 /**
- * Leaves out each prompt after which no step has anything to change. A prompt that is followed only by checks refers to the steps
- * before it, so it is kept if anything changes. Prompts in a cleanup, or in a playbook that only checks, are always kept.
+ * Removes the prompts that are pointless because none of the steps after them has anything to change. There are two exceptions:
+ * - A prompt that is followed by nothing but checks refers to the steps before it. It is kept if any step changes something.
+ * - A prompt under `rescue` or `always`, or in a playbook that has only checks and prompts, is always kept.
  */
 export function withoutNeedlessQuestions(
   steps: readonly Step[],
@@ -113,7 +115,7 @@ export function withoutNeedlessQuestions(
   )
 }
 
-/** Lists the steps for which these steps wait, directly or not. */
+/** Returns the ids of all direct and indirect dependencies of the `waiting` steps. */
 function listAwaitedSteps(waiting: readonly Step[], ordered: readonly Step[]): ReadonlySet<StepId> {
   const awaited = new Set(waiting.flatMap(({ needs }) => needs))
   for (const { id, needs } of ordered.toReversed())

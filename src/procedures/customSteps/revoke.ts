@@ -15,14 +15,17 @@ import {
 import { expandSteps } from './expand.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** The keys and groups that the playbook has dropped for one user on one host. */
+/** The SSH keys and groups that the playbook once gave to one user on one host, and no longer lists. */
 interface Dropped {
   readonly host: HostName
   readonly name: string
   readonly additions: readonly Addition[]
 }
 
-/** Only a plan of the whole playbook can tell which keys and groups have been dropped. */
+/**
+ * Returns the queries that read which SSH keys and groups the playbook has added on each host. Returns none for a partial plan
+ * (as with `--only`), which cannot tell whether a key or group was removed from the playbook.
+ */
 function listRecordQueries(topology: Topology) {
   const { name: playbook, only, continues, procedure, absent } = topology
   if (only || continues || procedure) return []
@@ -30,7 +33,10 @@ function listRecordQueries(topology: Topology) {
   return hosts.map(host => factQuery(additionsFact, host, { playbook }))
 }
 
-/** A step that is skipped because of the host's present state, as in `when: !facts.hasAccount`, is still wanted. */
+/**
+ * True if a `user` step is skipped on this host by a condition on the host's state, such as `when: !facts.hasAccount`. The
+ * playbook still wants that step's keys and groups, so they must not be removed.
+ */
 function isUserStepSkippedByFact({ spec, groups, steps }: ExpandedEntry, host: HostName): boolean {
   const isUserStep = spec.actions.some(({ kind }) => kind === 'user')
   const asksFacts = [spec, ...groups].some(({ when = '' }) => /\bfacts\b/.test(when))
@@ -87,8 +93,9 @@ function describeAddition({ item, comment }: Addition): string {
 }
 
 /**
- * @param steps the other steps of the plan.
- * Prompts and `user` steps run first, so that new keys arrive before old ones are removed.
+ * Builds the steps that remove the SSH keys and groups which the playbook no longer lists. They run after the prompts and `user`
+ * steps, so that new keys are installed before old keys are removed.
+ * @param steps the other steps of the plan
  */
 export function buildRevocationSteps(
   topology: Topology,
@@ -122,7 +129,8 @@ export function buildRevocationSteps(
         )
         .filter(({ cleanup }) => !cleanup)
         .map(({ id }) => id),
-      // Check this again at run time, because someone who logs in with a different key may resume the run.
+      // Check again at run time that our own login needs none of these keys and groups. Someone with another key may resume the
+      // run.
       requires: [{ ...query, is: { needed: [] } }],
       during: [],
       goal: [{ ...query, is: { recorded: [] } }],
@@ -147,7 +155,7 @@ export function checkWhatLoginStillNeeds(topology: Topology, facts: Facts): read
         const help =
           "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
         const warning = createFinding('RB1601', ['steps'], message, help, dropped.host)
-        // Report a risk rather than an error, which would also block the removal of the other keys.
+        // Keep this a warning, flagged as a risk. An error would block the plan, and with it the removal of all other keys.
         return isAccepted(topology, warning.code) ? warning : { ...warning, isRisk: true as const }
       })
   })

@@ -69,7 +69,8 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   // Expand the steps to find further errors, but drop those at positions where a type error was already reported.
   const expansion = expandSteps(topology, new Map())
   const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(pathKey(path)))
-  // If the playbook accepts the finding 'not idempotent', report it even in a procedure. An unused `accept` would cause a warning.
+  // A playbook that carries out a task normally gets no "not idempotent" warnings. But if it lists that warning under `accept:`,
+  // produce the warning anyway. Otherwise the user would be told that the `accept` entry is unused.
   const wantsChecks = !isProcedure(topology) || (topology.accepts ?? []).some(one => means(one, 'opaque'))
   return [
     ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path, wantsChecks)),
@@ -95,7 +96,10 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
 
 const conflictCache = new WeakMap<Expansion, readonly Finding[]>()
 
-/** Reports steps that undo each other on every apply. Skips conditional steps, whose hosts may differ, and cleanup steps. */
+/**
+ * Reports steps that would undo each other on every `runbook apply`. Ignores `rescue` and `always` steps. Also ignores
+ * conditional steps, because two such steps may never run on the same host.
+ */
 function checkStepConflicts(
   { selectedEntries: expanded, undecided }: Expansion,
   topology: Topology,
@@ -106,7 +110,7 @@ function checkStepConflicts(
     findGroupOwningRescueOrAlways(entry) === undefined &&
     !entry.steps.some(mayBeSkipped)
   const phases = isProcedure(topology) ? splitIntoPhases(expanded) : [expanded]
-  // A procedure may delete a path and create it again, so path conflicts are not checked there.
+  // A playbook with `procedure: true` may delete a path and create it again on purpose, so do not report that as a conflict.
   const ofPaths = topology.procedure ? [] : [checkPathConflicts]
   const checks = [
     checkContentConflicts,
@@ -205,7 +209,9 @@ function checkVariableDefinitions(topology: Topology): readonly Finding[] {
   return [...findingByVariable.values()]
 }
 
-/** Reports the problems of playbook steps that show only once the hosts have been queried. */
+/**
+ * Validates the playbook's steps against the hosts' actual state. Omits problems that offline validation has already reported.
+ */
 export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readonly Finding[] {
   if ((topology.steps ?? []).length === 0) return []
   const expansion = expandSteps(topology, facts)
@@ -264,8 +270,8 @@ function checkUnitCanBeEnabled(
   const unit = requireStringArg(check.args, 'name')
   const unitFileState = lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.fixed
   if (unitFileState === undefined || isUnitFileWritten(unit, host, expanded)) return []
-  // The usual advice is to write `enabled: false`. That is wrong for a unit generated from an init script,
-  // because it would stop the service from starting at boot.
+  // For a unit that cannot be enabled, we usually advise `enabled: false`. That advice is wrong for a unit that systemd generated
+  // from an init script, because the setting would stop the service from starting at boot.
   const [reason, help] =
     unitFileState === 'generated'
       ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]
@@ -301,7 +307,8 @@ function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding
     )
     const usesGroup = entry.groups[usesDepth]
     if (usesGroup !== undefined) {
-      // If a file is included twice, all its steps collide. Report the `uses` step once instead of every step.
+      // If a file of steps is included twice under one name, all its step ids collide. Report just the `uses` step that includes
+      // it.
       if (reported.has(usesGroup)) return []
       reported.add(usesGroup)
       const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`

@@ -1,10 +1,16 @@
-/** Keeps loops over runtime values away from the members of a cluster, whose turns the plan has to know. */
+/**
+ * Refuses steps that may take a cluster member down inside a loop whose list is read during the run. To restart members one at a
+ * time, the planner has to know all restarts in advance.
+ */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Disruption } from '../../steps/kinds/disruptions.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** A unit or a package that the item names may be any, so the step counts as a restart of all that the host runs. */
+/**
+ * In a loop whose list is read during the run, the name of a systemd unit or package can come from the loop item. Such a step
+ * could affect any service, so we treat it like a reboot of the host.
+ */
 export function widenDisruptions({ loop }: Step, disruptions: readonly Disruption[]): readonly Disruption[] {
   const mayHitAnything = ({ on, effect }: Disruption): boolean =>
     loop !== undefined && JSON.stringify(on).includes('$') && effect !== 'start' && effect !== 'reload'

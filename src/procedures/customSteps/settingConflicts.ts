@@ -35,7 +35,10 @@ const SETTINGS: { readonly [fact: string]: SettingReader } = {
   }),
 }
 
-/** Reports steps that want opposite states of one setting. These are warnings, because a service may be stopped for a while on purpose. */
+/**
+ * Warns if two steps want different values for one setting. This is not an error, because a playbook may, for example, stop a
+ * service on purpose and start it again later.
+ */
 export function checkSettingConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const earlier = new Map<string, { readonly entry: ExpandedEntry; readonly wanted: Json }[]>()
   const findings = new Map<ExpandedEntry, Finding>()

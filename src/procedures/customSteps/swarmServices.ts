@@ -1,4 +1,7 @@
-/** Finds the custom steps that take a swarm node down, and places the wait for its services among the steps that follow. */
+/**
+ * If one of the user's steps takes a swarm node down, we wait for the swarm's services to recover before the next node goes down.
+ * This file finds such steps, and decides where the wait goes.
+ */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -15,7 +18,7 @@ import type { ExpandedEntry } from './expansion.ts'
 import { listHostsThatMayGoDown, type Outage } from './outages.ts'
 import { findReachable, idsOf, indexDirectDependents } from './place.ts'
 
-/** The kinds of steps that can bring back what a reboot takes from a volume, such as its disk. */
+/** The kinds of steps that may make a volume usable again after a reboot, for example by mounting its disk. */
 const REVIVING_KINDS = new Set(['step.command', 'step.mount', 'step.service'])
 
 export function listOutageQueries(topology: Topology, entries: readonly ExpandedEntry[]): readonly FactRef[] {
@@ -45,11 +48,12 @@ export function warnOfUnawaitedServices(
 }
 
 /**
- * Places the wait for the swarm's services among the steps that follow an outage. Returns:
- * - `follows`: the steps on the same host that run before the wait, as they may provide what a service needs, such as a disk.
- * - `precedes`: the steps that run after the wait: the next outage, the steps that prepare its host, and the stacks.
- * - `deferred`: a step that may provide what a service needs, but runs only after the next outage.
- * @param next the step that begins the next outage
+ * After a swarm node is back up, a step waits for the swarm's services to recover. Finds that step's position, and returns:
+ * - `follows`: the node's later steps that run before the wait, because a service may need them (for example, to mount a disk)
+ * - `precedes`: the steps that run after the wait: stack deployments, and the steps that prepare and take down the next node
+ * - `deferred`: a step that a service may need, but that cannot run until the next node has gone down
+ * @param last the step that brings the node back up
+ * @param next the step that takes the next node down
  */
 export function placeServicesStep(last: Step, next: Step | undefined, steps: readonly Step[]) {
   const byId = new Map(steps.map(step => [step.id, step]))
@@ -70,7 +74,10 @@ export function placeServicesStep(last: Step, next: Step | undefined, steps: rea
   return { follows, precedes, deferred }
 }
 
-/** Does not wait for the node's services that have a volume, because they may need `lateDependency`, which has not run yet. */
+/**
+ * After a node restarts, its services with a volume may need the step `lateDependency`, such as a mount. That step runs too late,
+ * so this function excludes those services from the wait for recovery, and warns about each.
+ */
 export function skipWaitForServicesWithVolume(
   evacuation: ServiceEvacuation,
   restart: ExpandedEntry,
@@ -93,12 +100,13 @@ function withServicesNotAwaited(evacuation: ServiceEvacuation, names: readonly s
 }
 
 /**
- * Builds the step that waits for the services after an outage. It is separate, because a resume skips a reboot that has happened.
+ * Builds the step that waits for the swarm's services after a node is back up. The wait is not part of the reboot step, because a
+ * resumed run skips a reboot that has already happened, and would then skip the wait too.
  */
 export function buildServicesStep(last: Step, follows: readonly Step[], evacuation: ServiceEvacuation): Step {
   const { id, host, section, mayFail } = last
   const { query, bringBack } = buildEvacuationOps(evacuation)
-  // Leave the step out of any group whose cleanup runs before it.
+  // The new step belongs to the same step groups as `last`, except for groups whose `rescue` or `always` steps run before it.
   const within = last.within?.filter(group => !follows.some(({ cleanup }) => cleanup?.group === group)) ?? []
   return {
     ...stepDefaults,

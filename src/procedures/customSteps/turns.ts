@@ -1,4 +1,4 @@
-/** The order in which members go down: first those that are down already, and the leaders last. */
+/** Decides the order in which cluster members are restarted. Members that are already down go first, and leaders go last. */
 import type { Member } from '../../compile/member.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { Step, StepId } from '../../plan/step.ts'
@@ -20,8 +20,10 @@ const isSetUpByCustomSteps = ({ members }: Outage): boolean =>
   [...members].some(({ group }) => group?.isSetUpByCustomSteps)
 
 /**
- * Sorts outages by rank, as far as their steps' dependencies allow. Within a rank they go host by host, except those of
- * leaders: there the order of the steps keeps each leader the last of its own group.
+ * Sorts the hosts' downtimes as far as the steps' dependencies allow: members that are already down, then followers, then
+ * leaders.
+ * Except for leaders, the downtimes of one host are kept together. Leaders keep the order of the steps, so that each leader still
+ * goes down last within its own cluster.
  */
 export function sortOutages(outages: readonly Outage[], listAncestors: ListAncestors): readonly Outage[] {
   if (!outages.some(isSetUpByCustomSteps)) return outages
@@ -42,7 +44,10 @@ export function sortOutages(outages: readonly Outage[], listAncestors: ListAnces
   return [...sorted]
 }
 
-/** Delays the steps that trigger a member's restart until the previous member is back. */
+/**
+ * Some steps, such as a config change, trigger a cluster member's restart through `onChange`. This function delays those steps
+ * until the member on the previous host is back up, so that a bad setting reaches only one host.
+ */
 export function delayTriggersUntilPeerIsBack(
   outages: readonly Outage[],
   steps: readonly Step[],

@@ -1,4 +1,4 @@
-/** Finds values that a user has given, and that do not reach the steps for which they seem to be meant. */
+/** Reports variables that the user has set, but that have no effect on the steps, such as a `--set` that no step reads. */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOwn } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
@@ -22,7 +22,10 @@ export function checkValuesReachSteps(topology: Topology): readonly Finding[] {
   return [...checkDefaultsOfStepFiles(topology), ...unread]
 }
 
-/** Reports each default of a step file that is used although its caller has another value of that name. */
+/**
+ * A file of steps that is included with `uses` has its own variable defaults. Reports each case in which the file would use its
+ * default, although the including playbook has a different value under the same name.
+ */
 function checkDefaultsOfStepFiles({ steps = [], vars = {}, hostVars = {} }: Topology): readonly Finding[] {
   const listPlaybookValues: ListValues = (name, { hosts }) =>
     hosts.map(host => getOwn(hostVars[host] ?? {}, name) ?? getOwn(vars, name))

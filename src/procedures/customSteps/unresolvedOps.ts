@@ -12,7 +12,10 @@ import type { ExpressionLanguage } from '../../steps/language/expression.ts'
 import { createValueReader } from '../../steps/language/reader.ts'
 import { MACHINE_TYPES } from '../../steps/language/scope.ts'
 
-/** Drafts a step's operations for display when its host was not queried. Expressions about the host stay unevaluated. */
+/**
+ * Builds a step's operations so that they can be displayed although the host was not queried. Expressions that depend on the
+ * host's state are left unevaluated.
+ */
 export function draftUnresolvedOps(
   action: ActionSpec,
   { playbookName, host, slug, trigger, read: { scope } }: HostContext,
@@ -33,7 +36,7 @@ export function draftUnresolvedOps(
       unseen,
       plain(value, path) {
         const result = read.plain(value, path)
-        // Wrap an unevaluated expression in the same way as a secret, so that templates can print it but not compute with it.
+        // The value is not known yet. Wrap it like a secret, so that a template can print the value but cannot compute with it.
         return typeof result === 'string' && placeholders.isPlaceholder(result)
           ? new DeferredValue(result)
           : result
@@ -42,8 +45,8 @@ export function draftUnresolvedOps(
   }
   const hasMode = 'mode' in action
   return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
-    // Unevaluated expressions are handled like secrets, so a file that contains one was given the private mode 0600.
-    // Show the usual default 0644 instead, unless the file really contains a secret.
+    // Values that are not known yet are wrapped like secrets, so a file with such a value got the mode 0600 for secret files. Use
+    // the normal default of 0644 instead, unless the file contains a real secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644', oldMode: 'keep' } : op
   })
@@ -69,7 +72,10 @@ function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonl
   ]
 }
 
-/** Temporarily replaces expressions that cannot be evaluated yet with tokens that are valid in names and paths. */
+/**
+ * Stands in for expressions that cannot be evaluated yet. Each expression gets a temporary token such as `unseen3x0`, which
+ * passes the validation of names and paths.
+ */
 class Placeholders {
   readonly #sources: { readonly pick: string; readonly fact: FactRef }[] = []
   readonly #machine: FactRef
@@ -135,7 +141,10 @@ class Placeholders {
     )
   }
 
-  /** Replaces the temporary tokens by references to the host's values, which an operator fills in when running a plan by hand. */
+  /**
+   * Replaces each temporary token with a reference to the host value that it stands for. An operator who carries out the plan by
+   * hand fills in those values.
+   */
   #toReferences(value: Value): Value {
     if (typeof value === 'object') {
       if ('secret' in value && this.isPlaceholder(value.secret)) return this.#toReferences(value.secret)
