@@ -146,7 +146,7 @@ export function fromCel(value: unknown, source: string, path: KeyPath): Data {
   return Object.fromEntries(entries.map(([name, item]) => [String(name), fromCel(item, source, path)]))
 }
 
-function isPlainObject(value: unknown): value is object {
+export function isPlainObject(value: unknown): value is object {
   if (typeof value !== 'object' || value === null) return false
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype === Object.prototype || prototype === null

@@ -1,6 +1,8 @@
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
+import type { Json } from '../../plan/step.ts'
 import { LATER_FACT } from './data.ts'
+import { parseWithLargeIntegers } from './largeIntegers.ts'
 import { playbookFact } from './playbookFacts.ts'
 
 /** Runs a command from the playbook's `facts:` that must wait for a certain step. It runs during apply, just before its value is used. */
@@ -19,6 +21,12 @@ export const laterFact: Fact = {
     const fallback = hasCommandFailed ? getProperty(args, 'default') : undefined
     const value = 'value' in answer ? answer.value : fallback
     if (value === undefined) return undefined
-    return { facts: { [requireStringArg(args, 'name')]: value }, json: JSON.stringify(value) }
+    const isJsonOutput = 'value' in answer && getProperty(args, 'format') === 'json'
+    const json = isJsonOutput ? result.stdout : JSON.stringify(value)
+    // `facts` is only inserted into texts, so digits are enough there. Expressions read `json`, where a number stays one.
+    return {
+      facts: { [requireStringArg(args, 'name')]: parseWithLargeIntegers(json, String) as Json },
+      json: JSON.stringify(parseWithLargeIntegers(json, JSON.rawJSON)),
+    }
   },
 }

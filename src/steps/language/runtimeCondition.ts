@@ -8,6 +8,7 @@ import { CONDITION_FACT, DeferredValue, LATER_FACT, COMPUTED_FACT } from './data
 import { MASKED_SECRET, PLAIN_MAP } from './deferredExpressions.ts'
 import { watchDoubts } from './doubts.ts'
 import { getUntypedLanguage } from './expression.ts'
+import { parseWithLargeIntegers } from './largeIntegers.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 import { printValue } from './functionValues.ts'
 
@@ -123,7 +124,8 @@ export function readExpressions(
   args: Json | undefined,
   readSecret = leaveUnknown,
 ): readonly DeferredCondition[] {
-  return pickMembers(getProperty(args, 'all'), JSON.parse(printed) as Json, readSecret) as DeferredCondition[]
+  const values = parseWithLargeIntegers(printed, BigInt) as Json
+  return pickMembers(getProperty(args, 'all'), values, readSecret) as DeferredCondition[]
 }
 
 export function evaluateDeferred({ when, seen: inputs }: DeferredCondition): unknown {

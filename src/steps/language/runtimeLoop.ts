@@ -12,6 +12,7 @@ import type { StepSpec } from '../../playbook/steps.ts'
 import { groupsInSameFile, listGroupEntries, listStepEntries, type StepEntry } from '../entries.ts'
 import { LateValueError, StepError } from '../errors.ts'
 import { DeferredValue, fromCel, isDeferred, isKnownOnlyAtRunTime, LATER_FACT } from './data.ts'
+import { withLargeIntegersAsText } from './largeIntegers.ts'
 import { isSingleExpression, type ValueReader } from './reader.ts'
 import {
   buildSkipCheck,
@@ -39,7 +40,7 @@ export const itemsFact: Fact = {
   parse({ code, stdout }, args) {
     const [expression, filter] = code === 0 ? readExpressions(stdout, args) : []
     if (expression === undefined) return undefined
-    const list = fromCel(evaluateDeferred(expression), expression.when, []) as Json
+    const list = fromCel(withLargeIntegersAsText(evaluateDeferred(expression)), expression.when, []) as Json
     if (typeof list !== 'object' || list === null)
       throw new Error(`'${expression.when}' gives neither a list nor a map`)
     const items = isObject(list) ? Object.entries(list).map(([key, value]) => ({ key, value })) : list
