@@ -36,8 +36,8 @@ export function formatInDoubtAdvice({ steps }: Pick<Run, 'steps'>, id: string): 
           'Look at the host, then one of:',
           `${resume(true)}       the step completed`,
           `${resume(false)}   it did not: run it again`,
+          `  runbook rollback ${id}   undo what this run changed`,
         ]),
-    `  runbook rollback ${id}   undo what this run changed`,
     `  runbook abandon ${id}    leave it as it is\n`,
   ].join('\n')
   if (failure?.why !== 'unreachable') return choices

@@ -33,3 +33,10 @@ it('asks nobody about a step that only a store or an answer was missing for', ()
     ),
   ).toBe('')
 })
+
+it('offers no rollback for a request, which cannot be undone', () => {
+  const failure = { why: 'in-doubt', host: 'a', op: 0, shown: 'POST', detail: '500', hasEnded: true } as const
+  const advice = formatInDoubtAdvice({ steps: steps(failure) }, 'run-1')
+  expect(advice).toContain('send it again')
+  expect(advice).not.toContain('rollback')
+})
