@@ -190,7 +190,7 @@ export function createValueReader(
         'RB0906',
         path,
         'a secret cannot be part of a longer string here',
-        'give it a variable of its own',
+        "keep only the secret in the variable, and write the longer string in the step or template, as in 'Bearer ${{ vars.token }}'",
       )
     },
     condition(source, path) {

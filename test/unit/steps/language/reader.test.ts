@@ -42,6 +42,9 @@ describe('words', () => {
       'a secret is not allowed here',
     )
     expect(() => read().plain('x${{ secret("env:X") }}', [])).toThrow('cannot be part of a longer string')
+    expect(() => read().plain('x${{ secret("env:X") }}', [])).toThrow(
+      expect.objectContaining({ help: expect.stringContaining('in the step or template') as string }),
+    )
     expect(() => read().list(['${{ [secret("env:X")] }}'], [])).toThrow('a secret is not allowed here')
   })
 
