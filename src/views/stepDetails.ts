@@ -31,6 +31,7 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   const goal = report.describer?.goalLines(step, report.facts, diffed) ?? []
   return [
     ...goal.map(line => createNote(escapeToOneLine(line))),
+    ...listPrompts(step),
     ...listStepNotesAndHostRemark(report, step),
     ...commands,
     ...(generated.length === 0 ? [] : [createNote(`writes ${generatedNames.join(', ')}`)]),
@@ -38,6 +39,12 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
       .filter(file => !generated.includes(file))
       .flatMap(file => describeFileChange(report, step, file, withContext)),
   ]
+}
+
+/** The question of `confirm` is left out, because it is among its step's notes. */
+function listPrompts({ kind, run }: Step): readonly Detail[] {
+  if (kind !== 'step.manual' && kind !== 'step.pause') return []
+  return run.filter(op => 'ask' in op).map(({ ask }) => createNote(escapeToOneLine(`asks: ${ask}`)))
 }
 
 /** The folder on each host that holds runbook's own marker files and temporary files. */

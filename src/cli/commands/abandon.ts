@@ -9,7 +9,7 @@ import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { replayJournal } from '../../workflow/runs/openCommands.ts'
 import { getRunAddress } from '../../workflow/runs/outdated.ts'
-import { discardRun, type StoredRun } from '../../workflow/runs/runFolder.ts'
+import { discardRun, formatRunArgument, type StoredRun } from '../../workflow/runs/runFolder.ts'
 import { markAbandoned } from '../../workflow/runs/abandoned.ts'
 import { markAbandonedOnHosts } from '../../workflow/runs/openApplies.ts'
 import { connectToRunHosts } from '../../workflow/runs/reconnect.ts'
@@ -70,11 +70,19 @@ async function giveUpRun(args: AbandonArgs, by: 'user' | 'repair', io: Io): Prom
     io.err(
       `could not reach ${failure.host} to release its lock; if that host comes back, abandon the run again\n`,
     )
+  if (!args.nesting?.isStage) io.err(`next: ${suggestNextCommand(storedRun, io.cwd)}\n`)
+  return unreachable.length > 0 ? exits.unreachable : exits.ok
+}
+
+function suggestNextCommand(run: StoredRun, cwd: string): string {
+  const { at, origin, plan, past } = run
+  const isApply = origin.by === undefined
+  // `status` cannot tell how far a procedure has come. A run without events has been discarded, and has no report.
+  if (isApply && plan.procedure && past.events.length > 0)
+    return `runbook report ${formatRunArgument(at, cwd)}`
   // If the abandoned run was a `runbook apply --only …`, suggest `runbook plan` with the same selection, because `runbook status`
   // cannot be limited to a part of the cluster.
-  const flags = origin.by === undefined && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined
-  const { file } = getRunAddress(storedRun, io.cwd)
-  if (!args.nesting?.isStage)
-    io.err(`next: ${formatCommand(flags ? { verb: 'plan', file, flags } : { verb: 'status', file })}\n`)
-  return unreachable.length > 0 ? exits.unreachable : exits.ok
+  const flags = isApply && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined
+  const { file } = getRunAddress(run, cwd)
+  return formatCommand(flags ? { verb: 'plan', file, flags } : { verb: 'status', file })
 }

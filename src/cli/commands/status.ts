@@ -18,6 +18,7 @@ import {
   observeAgain,
   observeCluster,
 } from '../../workflow/status/observeCluster.ts'
+import { withAdviceOnOpenRun } from '../../workflow/status/openRun.ts'
 import { readForStatus } from '../../workflow/status/readForStatus.ts'
 import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { watchStatus } from '../../workflow/status/watch.ts'
@@ -109,7 +110,7 @@ async function withStatusReportCollector<T>(
     const observed = unusedFirstObservation ?? (await observeAgain(playbook, firstRead, io))
     unusedFirstObservation = undefined
     const context = await observeCluster(playbook, observed, firstRead, io)
-    const report = await reportStatus(context, { overdue })
+    const report = await withAdviceOnOpenRun(await reportStatus(context, { overdue }), playbook, io.cwd)
     return { ...report, ...reportActiveDrillFaults(context) }
   }
   const hosts = [...new Set(observation.refs.map(({ host }) => host))].sort()

@@ -138,3 +138,24 @@ it('counts a skipped step once, and takes a stop for no mistake in the playbook'
   const skipping = await site.type('runbook apply slots.yml --yes', 'skip')
   expect(skipping.text).toMatch(/slots: done, 0 changes, 3 skipped, [\d.]+s next/)
 })
+
+it('shows in the plan what a person will be asked', async () => {
+  const { script } = await open(`${MANUAL}  - { name: Wait, pause: Is it read? }\n`)
+  expect((await script('plan slots.yml')).text).toMatch(/asks: Post it\..*asks: Is it read\?/)
+})
+
+it('names a waiting run in status until it is abandoned, and then advises its report', async () => {
+  const { script } = await open(MANUAL)
+  await script('apply slots.yml --yes')
+  const waiting = await script('status slots.yml')
+  expect(waiting.text).toMatch(/Resume run (\S+), which waits for an answer.*next: runbook resume \1/)
+  expect(waiting.code).toBe(0)
+  expect((await script('abandon --yes')).text).toMatch(/(\S+) is abandoned.*next: runbook report \1/)
+  expect((await script('status slots.yml')).text).not.toContain('resume')
+})
+
+it('names the failed run of a procedure in status', async () => {
+  const { script } = await open('  - { name: Check, command: grep -q a /etc/flag }')
+  await script('apply slots.yml --yes')
+  expect((await script('status slots.yml')).text).toMatch(/Resume run \S+, which has not finished/)
+})
