@@ -46,7 +46,7 @@ export const customStepsDocs = {
     severity: 'error',
     title: 'A secret would be visible to others',
     why: 'Every user of a host can read the arguments of a running command, and plans, journals and logs show them too. A secret may reach a host only on standard input, in the environment or in a file.',
-    fix: "Write ${{ secret(\"env:NAME\") }} only in a command's env or stdin, an http request, a file's content or a template's variables. A variable can hold a whole secret, but no longer string that contains one. Never write the secret itself.",
+    fix: "Write ${{ secret(\"env:NAME\") }} only in a command's env or stdin, an http request, a file's content or a template's variables. A variable can hold a whole secret, but not a longer string that contains one. Never write the secret itself.",
   },
   RB0907: {
     severity: 'error',
