@@ -3,7 +3,7 @@ import { isObject } from './check.ts'
 import type { FactRef, HostName, Json, Step, StepId, Value } from './step.ts'
 
 export const ITEM_PLACEHOLDER = '${{ item }}'
-/** Begins the names that differ for each item: those of the groups and of the registered outputs in the loop's body. */
+/** Begins the names that differ for each item: those of the groups, registered outputs and undo records in the loop's body. */
 export const ITEM_NAME_PREFIX = 'runbook-each-item:'
 export const ITEM_ID_SEPARATOR = '--'
 

@@ -109,7 +109,7 @@ function copyForEachItem(body: readonly Step[], items: readonly Json[], firstNee
     return body.map(({ id, loop }, i): Step => {
       // The item goes in last, so that nothing in it is replaced.
       const text = (texts[i] ?? '')
-        .replaceAll(`"${ITEM_NAME_PREFIX}`, `"${key}:`)
+        .replaceAll(ITEM_NAME_PREFIX, `${key}:`)
         .replaceAll('"loopItemJson":null', () => `"loopItemJson":${JSON.stringify(serializeAsData(item))}`)
       const copy = JSON.parse(text) as Step
       const step: Step = {

@@ -24,7 +24,7 @@ import {
 import { permissionsFact, readPermissions, setSimulatedPermissions } from './permissions.ts'
 import { comparisonShellCheck } from './shellChecks.ts'
 import { QUICK_STEP_TIMING, type StepDraft, type HostContext } from './stepKind.ts'
-import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecordOfStep } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 
 /**
@@ -93,10 +93,10 @@ function buildEditArguments(args: Json | undefined): readonly string[] {
 }
 
 export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, keyPath: KeyPath): StepDraft {
-  const { host, slug } = context
+  const { host } = context
   const { path, permissions } = readPermissions(spec, context, keyPath)
   const args = { path, ...edit }
-  const undoRecord = nameUndoRecord(slug, path, { ...args, ...permissions })
+  const undoRecord = nameUndoRecordOfStep(context, path, { ...args, ...permissions })
   const scriptArgs = buildEditArguments({ ...args, ...permissions, note: undoRecord })
   const [script, name] = selectEditScript(args)
   const editOp = (scriptName: string, words: readonly Value[], timeoutSeconds: number): Op => ({

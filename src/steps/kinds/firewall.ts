@@ -9,7 +9,7 @@ import { CHECK_SCRIPT, RESTORE_RULES, SET_RULES } from './firewallScript.ts'
 import { remainingRulesFact, simulateRemainingRules } from './remainingRules.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import type { HostContext, StepDraft, StepKind } from './stepKind.ts'
-import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecordOfStep } from './undoRecord.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-firewall'
 const SET_SCRIPT_NAME = 'runbook-step-firewall-set'
@@ -57,7 +57,7 @@ interface PortRange {
 }
 
 function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: KeyPath): StepDraft {
-  const { host, read, slug } = context
+  const { host, read } = context
   const { backend, enable } = spec
   const zone = read.text(spec.zone ?? '', [...keyPath, 'zone'])
   if (!/^(\w[\w/-]*)?$/.test(zone))
@@ -76,7 +76,11 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
   if (enable) requireSafeEnable(spec, ranges, sshPort, [...keyPath, 'enable'])
   const ports = [...new Set(ranges.map(formatPortRange))]
   const scriptArgs = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
-  const undoRecord = nameUndoRecord(slug, 'firewall', [...scriptArgs, ...ports, ...(zone ? [zone] : [])])
+  const undoRecord = nameUndoRecordOfStep(context, 'firewall', [
+    ...scriptArgs,
+    ...ports,
+    ...(zone ? [zone] : []),
+  ])
   const setVariables = `zone=${quote(zone)} ssh_port=${sshPort}\n`
   return {
     goal: ports.map(port => ({

@@ -14,7 +14,7 @@ import {
   type StepDraft,
   type HostContext,
 } from './stepKind.ts'
-import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecordOfStep, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** Shell script that creates a Unix group or changes its gid. A newly created group is recorded, so a rollback can delete it. */
 const SET_GROUP_SCRIPT = `name=$1 gid=$2 record=$3
@@ -42,7 +42,8 @@ export const groupFact: Fact<{ readonly gid: number }> = {
   },
 }
 
-function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyPath: KeyPath): StepDraft {
+function draftGroupStep(spec: GroupSpec, context: HostContext, keyPath: KeyPath): StepDraft {
+  const { host, read } = context
   const name = readAccountName(read, spec.name, [...keyPath, 'name'])
   const check = { fact: groupFact.name, host, args: { name } }
   if (spec.state === 'absent') {
@@ -53,7 +54,7 @@ function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyP
   const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...keyPath, 'gid'])
   const options = [...(spec.system ? ['--system'] : []), ...(gid === undefined ? [] : ['--gid', String(gid)])]
   // Offer no rollback if a gid is given, because the group may have existed before with another id.
-  const undoRecord = gid === undefined ? nameUndoRecord(slug, `group ${name}`, null) : ''
+  const undoRecord = gid === undefined ? nameUndoRecordOfStep(context, `group ${name}`, null) : ''
   const words = [name, gid === undefined ? '' : String(gid), undoRecord, ...options]
   return {
     goal: [{ ...check, is: { ...(gid !== undefined && { gid }) } }],

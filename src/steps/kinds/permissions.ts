@@ -13,7 +13,7 @@ import { getMutableSimulatedHostState, readSimulatedHostState } from './simulate
 import { permissionsShellCheck } from './shellChecks.ts'
 import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from './stepKind.ts'
 import { isSystemCriticalFolder } from './systemFolders.ts'
-import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
+import { buildRollbackFromUndoRecord, nameUndoRecordOfStep } from './undoRecord.ts'
 
 /** The mode, owner and group that a step sets. A missing member stays as it is on the host. */
 export type Permissions = { readonly [name in 'mode' | 'owner' | 'group']?: string }
@@ -80,7 +80,7 @@ export function readPermissions(
 }
 
 function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPath: KeyPath): StepDraft {
-  const { host, read, slug } = context
+  const { host, read } = context
   const { path, permissions } = readPermissions(spec, context, keyPath)
   const { mode, ...ownership } = permissions
   if (spec.directoryMode !== undefined && !spec.recursive)
@@ -106,7 +106,7 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPa
     ...[path, mode ?? '', directoryMode ?? '', ownership.owner ?? '', ownership.group ?? ''],
     ...[spec.recursive, spec.create].map(flag => (flag ? 'yes' : 'no')),
   ]
-  const undoRecord = nameUndoRecord(slug, path, scriptArgs)
+  const undoRecord = nameUndoRecordOfStep(context, path, scriptArgs)
   return {
     goal: [
       spec.recursive

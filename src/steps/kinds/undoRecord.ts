@@ -3,8 +3,10 @@ import { exit } from '../../os/exit.ts'
 import { scriptOp, createScriptProbe, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Fact } from '../../plan/fact.ts'
+import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
 import type { Change, HostName, Json } from '../../plan/step.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
+import type { HostContext } from './stepKind.ts'
 
 export const UNDO_RECORD_FUNCTIONS = embedScript('steps/kinds/undoRecord.sh')
 
@@ -26,6 +28,11 @@ export const undoableFact: Fact<boolean> = {
 /** Returns the name of the folder in which a step saves the host's old state for a rollback. */
 export function nameUndoRecord(slug: string, subject: string, wanted: Json): string {
   return `${digest([slug, subject]).slice(0, 12)}/${digest(wanted).slice(0, 8)}`
+}
+
+/** Each item of a loop over a runtime value needs its own record, since a new record replaces the previous one. */
+export function nameUndoRecordOfStep({ slug, read }: HostContext, subject: string, wanted: Json): string {
+  return (read.scope.loop ? ITEM_NAME_PREFIX : '') + nameUndoRecord(slug, subject, wanted)
 }
 
 const OPEN_RECORD_OR_EXIT = `${UNDO_RECORD_FUNCTIONS}\nopen_note "$1"\nshift\n[ -d "$note" ] || exit 0`
