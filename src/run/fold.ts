@@ -31,6 +31,8 @@ export interface StepRun {
   readonly reopened?: true
   /** Set if the step's group has started over, but the operator has chosen not to repeat this step. */
   readonly kept?: true
+  /** Set if the step's loop has started over, and its item is not in the new list. The step then counts as done. */
+  readonly dropped?: true
   readonly how?: StepResult
   /** Set if a `rescue` or `always` step was skipped because it needs an output that no earlier step saved. Names that output. */
   readonly lacks?: string
@@ -193,15 +195,19 @@ function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
 }
 
 /**
- * Adds the steps for the items that a loop has just read. If the loop is running for a second time, items that are still in the
- * list keep their attempt counts, and the steps of all other items are removed.
+ * Adds the steps for the items that a loop has just read. If the loop's group has started over, all earlier items keep their attempt
+ * counts, even those that have left the list. Otherwise an item that returns would reuse a job's name, and the host would not run it.
  */
 function addItems(run: Run, event: EventOfKind<'items-listed'>, steps: StepMap): Run {
   const { reopened } = getStepAndAssertState(run, event.step, event, ['waiting'])
   if (run.lists?.has(event.step)) throw new Error(`the items of ${event.step} are listed already`)
   const ids = new Set(listItemIds(event.steps, event.items))
-  for (const id of reopened ? steps.keys() : [])
-    if (id !== getTemplateId(id) && event.steps.includes(getTemplateId(id)) && !ids.has(id)) steps.delete(id)
+  for (const [id, step] of reopened ? steps : []) {
+    if (id === getTemplateId(id) || !event.steps.includes(getTemplateId(id))) continue
+    const open: StepRun = { ...resetForNextAttempt(step), reopened: true, ...(step.kept && { kept: true }) }
+    if (!ids.has(id)) steps.set(id, { ...open, state: 'done', dropped: true, endedAt: event.at })
+    else if (step.dropped) steps.set(id, open)
+  }
   for (const id of ids) steps.getOrInsert(id, NOT_STARTED)
   for (const id of event.finished ?? []) steps.set(id, { ...NOT_STARTED, state: 'done', how: 'already' })
   const lists = new Map(run.lists)

@@ -1,4 +1,5 @@
 import { factKey } from '../plan/fact.ts'
+import { withListedItems } from '../plan/listedItems.ts'
 import { PENDING_MARKERS_FACT } from '../plan/markers.ts'
 import {
   getUndoId,
@@ -26,7 +27,7 @@ export interface RollbackPlan {
 export function planRollback(approved: Plan, run: Run, events: readonly Event[]): RollbackPlan {
   const plan = withStartTime(approved, run.id)
   const endOrder = mapStepsToEndEventIndex(run, events)
-  const touched = plan.steps
+  const touched = [...listDroppedItems(plan, run, events), ...plan.steps]
     .filter(step => {
       const state = run.steps.get(step.id)
       return state !== undefined && (state.touched || state.sent === true) && state.how !== 'already'
@@ -78,6 +79,16 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
     plan: { ...plan, steps: steps.map(withIrreversibleRiskIfDeleting) },
     ...(noReturn && { noReturn }),
   }
+}
+
+/** Lists the steps of the items that a loop had before its group began again, and that it no longer has. */
+function listDroppedItems(plan: Plan, run: Run, events: readonly Event[]): readonly Step[] {
+  if (!run.steps.values().some(({ dropped }) => dropped)) return []
+  const listed = events
+    .filter(event => event.kind === 'items-listed')
+    .flatMap(({ steps, items }) => withListedItems(plan, new Map(steps.map(id => [id, items]))).steps)
+  const dropped = listed.filter(({ id }) => run.steps.get(id)?.dropped)
+  return [...new Map(dropped.map(step => [step.id, step])).values()]
 }
 
 /**
