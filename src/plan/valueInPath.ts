@@ -22,3 +22,30 @@ export function explainHowValueChangesPath(before: string, value: string, after:
   if (!losesName && !widensPattern && !leavesFolder) return undefined
   return `is ${bare === '' ? 'empty' : JSON.stringify(bare)}, so the path would be ${JSON.stringify(left + bare + right)}`
 }
+
+/** Does the same for each place where a command's scripts have `$NAME` or `${NAME}`. */
+export function explainHowVariableChangesPath(
+  argv: readonly string[],
+  name: string,
+  value: string,
+): string | undefined {
+  const variable = new RegExp(String.raw`\$(?:${name}\b|\{${name}\})`, 'g')
+  for (const script of argv)
+    for (const { 0: use, index } of script.matchAll(variable)) {
+      const problem = explainHowValueChangesPath(
+        script.slice(0, index),
+        value,
+        script.slice(index + use.length),
+      )
+      if (problem !== undefined) return problem
+    }
+  return undefined
+}
+
+export function explainHowValueBecomesOption(
+  earlierWords: readonly string[],
+  value: string,
+): string | undefined {
+  if (!value.startsWith('-') || earlierWords.includes('--')) return undefined
+  return `is ${JSON.stringify(value)}, which the program would take for an option unless '--' comes before it`
+}

@@ -2,7 +2,12 @@ import type { CommandLine } from '../hosts/commandLine.ts'
 import { isObject } from '../plan/check.ts'
 import { ENCODERS } from '../plan/secretEncodings.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
-import { explainHowValueChangesPath } from '../plan/valueInPath.ts'
+import {
+  explainHowValueBecomesOption,
+  explainHowValueChangesPath,
+  explainHowVariableChangesPath,
+} from '../plan/valueInPath.ts'
+import { unwrapCommand } from '../plan/wrapped.ts'
 import type { Runtime } from './runtime.ts'
 import { errorMessage } from '../hosts/errors.ts'
 import { findItemAnswer, isItemQuery, pickByPath } from '../plan/itemValues.ts'
@@ -57,11 +62,28 @@ export async function resolveCommandPlaceholders(
     ),
     command.stdin === undefined ? undefined : bindValue(command.stdin, runtime, readFact),
   ])
-  return {
-    argv,
-    env: Object.fromEntries(env),
-    ...(stdin !== undefined && { stdin }),
+  const line = { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
+  requireHarmlessItems(command, line, runtime)
+  return line
+}
+
+function findLeadingItem(word: Value | undefined): Extract<Value, { fact: FactRef }> | undefined {
+  if (typeof word !== 'object') return undefined
+  if ('join' in word) return findLeadingItem(word.join.find(part => part !== ''))
+  return 'fact' in word && isItemQuery(word.fact) ? word : undefined
+}
+
+/** Nobody has seen the items of a loop over a runtime value, so none may pass for an option, or change a path in a script. */
+function requireHarmlessItems(command: Command, { argv, env }: CommandLine, { redact }: Runtime): void {
+  const refuseItemIn = (word: Value | undefined, explain: () => string | undefined): void => {
+    const item = findLeadingItem(word)
+    const problem = item && explain()
+    if (item && problem) throw new UnsafeValueError(item.fact, item.pick, redact.text(problem))
   }
+  for (const [i, word] of command.argv.entries())
+    refuseItemIn(word, () => explainHowValueBecomesOption(unwrapCommand(argv.slice(0, i)), argv[i] ?? ''))
+  for (const [name, word] of Object.entries(command.env ?? {}))
+    refuseItemIn(word, () => explainHowVariableChangesPath(unwrapCommand(argv), name, env[name] ?? ''))
 }
 
 /**
