@@ -62,7 +62,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const inDoubt = before.state === 'in-doubt' && !mustRestartAfterCleanup(step, before)
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
-    const lacks = step.cleanup && !inDoubt ? await findUnregisteredValue(step, context) : undefined
+    const mayLack = step.cleanup && !inDoubt && !context.isRescuing?.(step.id)
+    const lacks = mayLack ? await findUnregisteredValue(step, context) : undefined
     if (lacks !== undefined) {
       record({ kind: 'step-done', step: step.id, how: 'already', lacks })
       return

@@ -59,6 +59,7 @@ export class Scheduler {
     const checksToPrefetch = createGoalPrefetcher(plan.steps)
     this.context = {
       ...context,
+      isRescuing: id => recorder.run.detours?.get(id) === 'run',
       listChecksToPrefetch: step => {
         const isAnyStepActing = [...this.running.keys()].some(id => this.stateOf(id) !== 'waiting')
         return isAnyStepActing ? [] : checksToPrefetch(step, recorder.run, context.cache)

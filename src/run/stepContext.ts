@@ -28,6 +28,8 @@ export interface StepContext {
   /** Records an event. @throws if the run was aborted, for example because the journal cannot be written */
   readonly record: (event: UntimedEvent) => void
   readonly findAnswer: (step: StepId) => Extract<Event, { kind: 'answered' }> | undefined
+  /** True if the run goes on after this `rescue` step. It then fails if it lacks a value, instead of being skipped. */
+  readonly isRescuing?: (step: StepId) => boolean
   /** Signals a stop request. Running commands finish, and read-only steps are cancelled. */
   readonly stop: AbortSignal
   /** Awaits a promise, but rejects as soon as the run is aborted by a fatal error. */

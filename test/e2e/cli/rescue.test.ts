@@ -57,3 +57,14 @@ it('rescues in the innermost group that has the key, after the cleanups inside i
   const { code, listFiles } = await open(group([inner, unbegun]))
   expect([code, listFiles('h1')]).toEqual([0, ['first', 'mended', 'closed', 'later']])
 })
+
+it('does not go on if a rescue step lacks the output of the failed step', async () => {
+  const save = '{ name: Save, command: grep a /etc/flag, register: saved }'
+  const restore = "{ name: Restore, file: { path: /etc/mended, content: '${{ facts.saved }}' } }"
+  const { site, code, text, listFiles } = await open(group([save], restore))
+  expect([code, listFiles('h1')]).toEqual([15, ['closed']])
+  expect(text).toContain('not rescued: Save on h1 failed')
+  for (const { files } of Object.values(site.simulation.hosts))
+    Object.assign(files, { '/etc/flag': { content: 'a', mode: '0644' } })
+  expect([(await site.type('runbook resume')).code, listFiles('h1')]).toEqual([0, ['closed', 'later']])
+})
