@@ -1,4 +1,5 @@
 /** Decides which `rescue` and `always` steps must run after a run has failed or was stopped. Has no side effects. */
+import { isTemplate } from '../plan/itemValues.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import type { Run } from './fold.ts'
 
@@ -20,7 +21,8 @@ export function findDueCleanup(
   isChosen: (host: HostName) => boolean = () => true,
 ): DueCleanup {
   const cleanups = Map.groupBy(
-    plan.steps.filter(({ cleanup }) => cleanup),
+    // A loop that has no list yet has begun no item, so there is nothing to clean up in it.
+    plan.steps.filter(step => step.cleanup && !isTemplate(step)),
     ({ cleanup }) => cleanup?.group ?? '',
   )
   const blocking = listStepsThatHoldUpTheirDependents(plan, run)

@@ -4,6 +4,7 @@
  */
 import { checkHolds } from '../plan/check.ts'
 import { getOwn } from '../plan/collections.ts'
+import { getMember } from '../plan/effects.ts'
 import { getListKey, listBody, listItemIds } from '../plan/listedItems.ts'
 import type { Json, Step } from '../plan/step.ts'
 import type { Recorder } from './recorder.ts'
@@ -40,6 +41,9 @@ async function readItems({ loop, host }: Step, kept: string | undefined, context
   const answer = kept ?? (await createHostQueryReader(context)(list, over))
   const items = (typeof answer === 'string' ? JSON.parse(answer) : answer) as readonly Json[]
   const thenResume = 'then run `runbook resume --edited`'
+  const problem = getMember(answer, 'problem')
+  if (typeof problem === 'string')
+    refuse(`cannot be evaluated (${problem})`, `correct 'forEach' or 'when', ${thenResume}`)
   if (items.length > maxItems)
     refuse(
       `has ${items.length} items, and the plan allows ${maxItems}`,

@@ -4,6 +4,7 @@
  */
 import { getProperty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
+import { visitNestedObjects } from '../../plan/collections.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { ITEM_PLACEHOLDER, isItemQuery, referToItem } from '../../plan/itemValues.ts'
 import { showValue } from '../../plan/show.ts'
@@ -30,7 +31,7 @@ export const itemsFact: Fact = {
   name: 'step.items',
   subject: (_, host) => `the list of a loop on ${host}`,
   about:
-    "The items of a `forEach` over a runtime value, args {all: [{when, seen}]}: the list's expression, then any condition that selects items.",
+    "The items of a `forEach` over a runtime value, args {all: [{when, seen}]}: the list's expression, then any condition that selects items. {problem} if they cannot be evaluated.",
   scope: 'cluster',
   probe(args) {
     const markAsList = (_: string, value: { fact?: unknown; args?: object } | null) =>
@@ -40,14 +41,26 @@ export const itemsFact: Fact = {
   parse({ code, stdout }, args) {
     const [expression, filter] = code === 0 ? readExpressions(stdout, args) : []
     if (expression === undefined) return undefined
-    const list = fromCel(withLargeIntegersAsText(evaluateDeferred(expression)), expression.when, []) as Json
-    if (typeof list !== 'object' || list === null)
-      throw new Error(`'${expression.when}' gives neither a list nor a map`)
-    const items = isObject(list) ? Object.entries(list).map(([key, value]) => ({ key, value })) : list
-    return (items as readonly Json[]).filter(
-      item => !filter || evaluateCondition({ ...filter, seen: { ...filter.seen, item } }),
-    )
+    try {
+      return evaluateItems(expression, filter)
+    } catch (error) {
+      // The host has answered, so the mistake is the playbook's.
+      return { problem: error instanceof Error ? error.message : String(error) }
+    }
   },
+}
+
+function evaluateItems(expression: DeferredCondition, filter: DeferredCondition | undefined): Json {
+  const list = fromCel(withLargeIntegersAsText(evaluateDeferred(expression)), expression.when, []) as Json
+  if (typeof list !== 'object' || list === null) throw new Error('it gives neither a list nor a map')
+  visitNestedObjects(list, object => {
+    if (object instanceof DeferredValue)
+      throw new Error('its items have a secret, which the journal must not keep')
+  })
+  const items = isObject(list) ? Object.entries(list).map(([key, value]) => ({ key, value })) : list
+  return (items as readonly Json[]).filter(
+    item => !filter || evaluateCondition({ ...filter, seen: { ...filter.seen, item } }),
+  )
 }
 
 /** Returns the expression of a `forEach` whose list is known only during the run. */

@@ -5,6 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
 import { mayHaveTakenEffect } from '../../plan/httpRequest.ts'
+import { isTemplate } from '../../plan/itemValues.ts'
 import type { Step, StepId } from '../../plan/step.ts'
 import type { Run, StepRun } from '../../run/fold.ts'
 import { listStepsUpToIrreversible } from '../../run/keptSteps.ts'
@@ -57,6 +58,7 @@ export async function settleOpenSteps(
     }
     const isAsked = mayHaveFinishedUnseen(progress) || (mayLackEvents && haveNeedsEnded(step))
     if (!isAsked) continue
+    if (isTemplate(step)) throw createUnknownItemsError(run, step, io)
     // There is no need to ask the host how a built-in or repeatable step ended.
     // The new plan either detects that the step is already done, or can safely repeat it.
     if (!isPlaybookAction(step) || step.inDoubt === 'repeat') passed.add(step.id)
@@ -129,6 +131,17 @@ async function askHowStepEnded(
   }
   if (isComplete) return 'finished'
   return hasBegun ? 'unknown' : 'unfinished'
+}
+
+/** A new run would repeat the items that ran after the copy's end. A plain resume does not, since the host knows their jobs. */
+function createUnknownItemsError(run: StoredRun, { title }: Step, io: Io): CommandError {
+  const { id, runsDir } = getRunAddress(run, io.cwd)
+  const resume = formatCommand({ verb: 'resume', subject: id, flags: { runsDir } })
+  return new CommandError(
+    'refused',
+    sanitizeOutput(`the host's copy of run ${id} does not say which items of '${title}' have run`),
+    `nothing was changed. Resume the unedited playbook first, which starts no command twice\nnext: ${resume}`,
+  )
 }
 
 function createDoubtError(

@@ -1,4 +1,7 @@
+import { rmSync } from 'node:fs'
+import { gzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
+import { decodeJournalCopy } from '../../../src/run/replicate.ts'
 import { operate, rewritePlaybook } from './operated.ts'
 
 const HEAD = `runbook: 1\nname: loop\nprocedure: true\nhosts: { h1: 198.51.100.1, h2: 198.51.100.2 }\nsteps:
@@ -27,6 +30,43 @@ it('gives each host its own items, and lets the others go on if one may fail', a
   expect([hasEnded('h1'), hasEnded('h2')]).toEqual([false, true])
   put('h1', 'known', 'b z')
   expect([(await type('resume')).code, hasEnded('h1')]).toEqual([0, true])
+})
+
+it('runs no cleanup of an item if the list is refused', async () => {
+  const mend = 'rescue: [{ name: Mend, file: { path: /etc/mended, content: x } }]'
+  const body = `maxItems: 1, steps: [{ name: Check, ${CHECK} }], ${mend}`
+  const { site, type } = await open(loop(body))
+  const { code, text } = await type('apply loop.yml --yes')
+  expect([code, text]).toEqual([15, expect.stringContaining('no item was started')])
+  expect(site.simulation.hosts['h1']?.files).not.toHaveProperty(['/etc/mended'])
+})
+
+it("does not plan anew from a host's copy of the journal that ends before the list", async () => {
+  const { site, type } = await open(loop(CHECK), { h1: 'a\nz', h2: 'b' })
+  await type('apply loop.yml --yes')
+  rmSync(`${site.folder}/.runbook`, { recursive: true })
+  for (const { custody: { kept = {} } = {} } of Object.values(site.simulation.hosts))
+    for (const [path, copy] of Object.entries(kept).filter(([name]) => name.endsWith('journal.kept'))) {
+      const lines = decodeJournalCopy(Buffer.from(copy, 'latin1'))
+        .toString()
+        .split(/(?<=\n)/)
+      const beginning = lines.slice(
+        0,
+        lines.findIndex(line => line.includes('"items-listed"')),
+      )
+      kept[path] = `${gzipSync(beginning.join('')).toString('base64')}\n`
+    }
+  const { code, text } = await type('resume --from-host h1 loop.yml --edited --yes')
+  expect([code, text]).toEqual([12, expect.stringContaining('does not say which items')])
+  expect((await type('resume --yes')).text).toContain('failed: Each z on h1')
+})
+
+it('refuses a list that has a secret of the playbook', async () => {
+  const over = 'lines(facts.found).map(x, [x, vars.password])'
+  const vars = `vars: { password: '\${{ secret("env:CI_PASSWORD") }}' }`
+  const { type } = await open(loop('show: hi').replace('lines(facts.found)', over) + vars)
+  const { code, text } = await type('apply loop.yml --yes')
+  expect([code, text]).toEqual([15, expect.stringContaining('its items have a secret')])
 })
 
 it('is rehearsed and exported, except as a shell script', async () => {
