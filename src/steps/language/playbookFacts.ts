@@ -18,6 +18,7 @@ import { buildReadOnlyArgv } from './commandLine.ts'
 import { type Data, describeType, LATER_FACT, DeferredValue } from './data.ts'
 import { createLanguageWithFacts, getUntypedLanguage } from './expression.ts'
 import { type FactValues, HostScopes } from './hostScopes.ts'
+import { parseWithLargeIntegers } from './largeIntegers.ts'
 import { createValueReader, type ValueReader } from './reader.ts'
 import { queryForItem } from './registered.ts'
 import { listStartTimeFormats } from '../../plan/startTime.ts'
@@ -75,7 +76,8 @@ export const playbookFact: Fact<FactResult> = {
     }
     if (format !== 'json') return { value: stdout.trim() }
     try {
-      return { value: JSON.parse(stdout) as Json }
+      // A plan stores plain JSON, in which an integer beyond 2^53 would be rounded. So such an integer becomes a string.
+      return { value: parseWithLargeIntegers(stdout, String) as Json }
     } catch {
       return { exit: 0, why: 'printed no JSON' }
     }
