@@ -7,7 +7,7 @@ export const caveatDocs = {
     blocks: ['apply'],
     isRisk: true,
     title: "A host's output would run as code",
-    why: 'runbook quotes a fact in a `shell` script, so that it stays one word. That is impossible where a second program runs the text, as `sh -c`, `su -c`, `ssh`, `eval` and `python -c` do, in a here-document, between backticks, and after an expression has mixed the fact with other text. A blank, a quote or a semicolon in the output would then change the command. A value that is read during the run is always refused there, and another one if it has such a character.',
+    why: 'runbook quotes a fact in a `shell` script, so that it stays one word. That is impossible where a second program runs the text, as `sh -c`, `su -c`, `ssh`, `eval` and `python -c` do, in a here-document, between backticks, and after an expression has mixed the fact with other text. A blank, a quote or a semicolon in the output would then change the command. A value that is read during the run is always refused there, and another one if it has such a character. A value that is read during the run is also refused as the name of the program, and in the `stdin` of a shell.',
     fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: put the value after the script and a name for it, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`. For several words, write `${{ facts.files.map(name, quote(name)).join(" ") }}`.',
     acceptable: true,
   },

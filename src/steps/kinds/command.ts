@@ -14,6 +14,7 @@ import { acceptExitCodes, READ_OUTPUT_SCRIPT_NAME, registerOutput, RUN_ENV } fro
 import type { CommandSpec, CheckCommandSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildCommand, buildReadOnlyArgv } from '../language/commandLine.ts'
+import { readInput } from '../language/hostValuesInScripts.ts'
 import { readValueMap } from '../language/reader.ts'
 import { upgradesFact } from './availableUpgrades.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
@@ -76,7 +77,8 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
     const path = readPath(read, spec.creates, [...keyPath, 'creates'])
     goal.push({ fact: existsFact.name, host, args: { path }, is: true })
   }
-  const stdin = spec.stdin === undefined ? undefined : read.value(spec.stdin, [...keyPath, 'stdin'])
+  const stdin =
+    spec.stdin === undefined ? undefined : readInput(spec.stdin, spec, read, [...keyPath, 'stdin'])
   const { register } = spec
   const { argv: words, ...line } = buildCommand(
     spec,

@@ -6,7 +6,7 @@ import type { SyntaxNode } from 'unbash'
 import { quote } from '../../plan/quote.ts'
 import { showValue } from '../../plan/show.ts'
 import type { Value } from '../../plan/step.ts'
-import type { Interpolated } from '../../playbook/steps.ts'
+import type { CommandLine, Interpolated } from '../../playbook/steps.ts'
 import { type KeyPath, StepError } from '../errors.ts'
 import { abbreviateSource, isKnownOnlyAtRunTime } from './data.ts'
 import { listInterpretedWords } from './interpretedWords.ts'
@@ -129,14 +129,32 @@ function listWords(node: SyntaxNode): readonly string[] {
 function isReadTwice(node: SyntaxNode): boolean {
   if (node.type === 'Script') return node.errors?.length !== undefined && node.errors.length > 0
   if (node.type === 'CommandExpansion') return node.text.startsWith('`')
-  if (node.type === 'Pipeline') return node.commands.slice(1).map(listWords).some(endsWithShell)
+  if (node.type === 'Pipeline') return node.commands.slice(1).map(listWords).some(runsItsInput)
   const words = listWords(node)
   const isCode = (word: Value): boolean => typeof word === 'string' && word.includes(GAP)
   return /^(?:eval|trap)$/.test(words[0] ?? '') || listInterpretedWords(words).some(isCode)
 }
 
-const endsWithShell = (words: readonly string[]): boolean =>
-  /(?:^|\/)(?:ba|da|a)?sh$/.test(words.findLast(word => !word.startsWith('-')) ?? '')
+const SHELL = /(?:^|\/)(?:ba|da|a)?sh$/
+
+/** True if the command starts a shell that takes its script from standard input, as `ssh HOST sh` and `bash -s ARGUMENT` do. */
+const runsItsInput = (words: readonly string[]): boolean =>
+  SHELL.test(words.findLast(word => !word.startsWith('-')) ?? '') ||
+  words.some((word, i) => SHELL.test(word) && /^-[a-z]*s/.test(words[i + 1] ?? ''))
+
+function reportRuntimeValues(code: readonly Value[], read: ValueReader, path: KeyPath): void {
+  for (const part of code.flatMap(word => (typeof word === 'object' && 'join' in word ? word.join : word)))
+    if (isKnownOnlyAtRunTime(part))
+      read.report(createOutputAsCodeError(showValue(part).replaceAll(/^\$\{\{ | \}\}$/g, ''), path))
+}
+
+/** Evaluates a command's `stdin`. Reports an error if a shell would run it, and it has a value that is read during the run. */
+export function readInput(input: Interpolated, line: CommandLine, read: ValueReader, path: KeyPath): Value {
+  const value = read.value(input, path)
+  if (runsItsInput(line.argv ?? line.shell?.trim().split(/\s+/) ?? []))
+    reportRuntimeValues([value], read, path)
+  return value
+}
 
 /**
  * Evaluates the expressions in a command's arguments. Reports an error if a value from a host ends up in an argument that is run
@@ -148,17 +166,18 @@ export function readArguments(
   path: KeyPath,
 ): readonly Value[] {
   const argv = read.values(input, path)
+  // If a host's output names the program, nobody has approved what runs.
+  const [program = ''] = argv
+  if (typeof program === 'object' && 'fact' in program) reportRuntimeValues([program], read, path)
   const code = input.some(word => word.includes('${{')) ? listInterpretedWords(argv) : []
   if (code.length === 0) return argv
-  const report = (source: string): void => read.report(createOutputAsCodeError(source, path))
-  for (const part of code.flatMap(word => (typeof word === 'object' && 'join' in word ? word.join : word)))
-    if (isKnownOnlyAtRunTime(part)) report(showValue(part).replaceAll(/^\$\{\{ | \}\}$/g, ''))
+  reportRuntimeValues(code, read, path)
   for (const written of input) {
     const unquoted = read.listHostTexts(written).filter(({ isQuoted }) => !isQuoted)
     const words = unquoted.length === 0 ? [] : read.values([written], path)
     const texts = words.filter(word => typeof word === 'string').filter(word => code.includes(word))
     if (texts.some(text => listTextsThatAddCode(text, unquoted).length > 0))
-      report(/\$\{\{(.*?)\}\}/s.exec(written)?.[1] ?? written)
+      read.report(createOutputAsCodeError(/\$\{\{(.*?)\}\}/s.exec(written)?.[1] ?? written, path))
   }
   return argv
 }

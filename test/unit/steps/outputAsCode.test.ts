@@ -37,6 +37,7 @@ describe("a host's output in a command", () => {
     "python3, -u, -c, 'print(X)'",
     "perl, -le, 'print X'",
     "sh, -c, 'echo ${{ vars.passed }}'",
+    "'X', --version",
   ])('is code in [%s]', async words => {
     expect(await listCodes(`command: { argv: [${words}] }`)).toEqual(['RB0968'])
   })
@@ -45,6 +46,9 @@ describe("a host's output in a command", () => {
     "command: { argv: [sh, -c, 'echo X'], user: ann, exits: [0, 1] }, register: y",
     "command: { argv: [a], unless: { argv: [sh, -c, 'echo X'] } }",
     "waitFor: { command: { argv: [sh, -c, 'echo X'] } }",
+    "command: { argv: [sh], stdin: 'X' }",
+    "command: { argv: [docker, exec, -i, db, bash, -s, --, one], stdin: 'echo X' }",
+    "command: { shell: 'ssh other sh -e', stdin: 'X' }",
   ])('is code in %s', async keys => {
     expect(await listCodes(keys)).toEqual(['RB0968'])
   })
@@ -53,6 +57,9 @@ describe("a host's output in a command", () => {
     `argv: [sh, -c, 'echo "$1"', sh, 'X']`,
     `shell: 'echo "$VALUE"', env: { VALUE: 'X' }`,
     "argv: [bash, /srv/script, -c, 'X']",
+    "argv: [bash, /srv/script, -s], stdin: 'X'",
+    "argv: [sh, -c, 'cat >/srv/value'], stdin: 'X'",
+    "argv: ['/opt/X/bin/tool']",
     "argv: [python3, /srv/script, -c, 'X']",
     "argv: [grep, -c, 'X', /etc/hosts], user: ann, exits: [0, 1]",
     "argv: [ssh, -i, /key, 'X', uptime]",
