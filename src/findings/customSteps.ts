@@ -135,7 +135,7 @@ export const customStepsDocs = {
   RB0921: {
     severity: 'error',
     title: "A step uses a value from the playbook's `facts:` section before it is available",
-    why: 'An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths and names cannot use it either, because the plan must know them in advance. A `forEach` can, and its `item` is then such a value too. That loop runs on each host by itself. It cannot be inside another such loop or a group with `retries`, nor under `rescue` or `always`. Its steps can neither choose their hosts, have `onChange`, nor take a member down.',
+    why: 'An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths and names cannot use it either, because the plan must know them in advance. A `forEach` can, and its `item` is then such a value too. That loop runs on each host by itself. It cannot be inside another such loop or a group with `retries`, nor under `rescue` or `always`. Its steps can neither choose their hosts, have `onChange`, nor take a member down. The plan does not know `startTime()` either, so it can be inserted, but not compared or computed with.',
     fix: "Put the step after the one that the fact names. Use the fact in `forEach`, `when`, a command's argv, env and stdin, an `http` request, a file's content, a template's variables or a message. Only `forEach`, `when`, `assert` and messages can compute with it.",
   },
   RB0922: {

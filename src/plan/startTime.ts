@@ -12,6 +12,10 @@ export const buildStartTimePlaceholder = (format: string): string => `@START-${f
 export const replaceStartTimes = (text: string, replacement: string): string =>
   text.replaceAll(PLACEHOLDER, replacement)
 
+/** Replaces each start time in a text with a made-up one that has only the given digit. */
+export const withSampleStartTime = (text: string, digit: string): string =>
+  text.replaceAll(PLACEHOLDER, (_, format: string) => format.replaceAll(/[YMDhms]/g, digit))
+
 export function listStartTimeFormats(text: string): readonly string[] {
   return [...text.matchAll(PLACEHOLDER)].map(([, format = '']) => format)
 }

@@ -12,6 +12,7 @@ import { LateValueError, StepError } from '../errors.ts'
 import { DeferredValue, isDeferredSecret, isKnownOnlyAtRunTime } from './data.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { noteDoubt, noteIfWordMeetsBoolean } from './doubts.ts'
+import { computeForAnyStartTime, requireUnequalAtAnyTime } from './startTimeOperands.ts'
 
 export function createUnknownValueError({ reference, value }: DeferredValue): StepError {
   const help = "pass it to a command in 'env'"
@@ -75,6 +76,7 @@ function isSecretAndOtherText(left: DeferredValue, right: unknown): boolean {
 function requireComparable(left: unknown, right: unknown, source: string): void {
   if (left === right) return
   noteIfWordMeetsBoolean(left, right, source)
+  requireUnequalAtAnyTime(left, right)
   if (left instanceof DeferredValue) {
     if (right === '') requireKnownIfEmpty(left)
     else if (isSecretAndOtherText(left, right)) noteDoubt('comparedSecret', source)
@@ -116,6 +118,13 @@ function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown, sou
   else [unwrapOptional(left), right].forEach(op === '.?' ? requireKnownType : requireKnown)
 }
 
+const ORDERINGS = ['<', '<=', '>', '>=']
+/** Functions that return a string whole, although they may add quotes or wrap it in another value. */
+const WRAPPING_FUNCTIONS = [...PASSING_FUNCTIONS, 'quote', 'toYaml']
+
+const readsTextArguments = ({ op, args }: ASTNode): boolean =>
+  (op === 'call' || op === 'rcall') && !WRAPPING_FUNCTIONS.includes(args[0])
+
 /** The internal properties that the cel-js library uses to evaluate a type-checked syntax node. */
 interface CheckedNode {
   handle?: (...operands: unknown[]) => unknown
@@ -145,7 +154,12 @@ export function guardAgainstUnknownValues(node: ASTNode, source: string): void {
   const { handle } = checked
   if (handle)
     checked.handle = (left, right, ...rest) => {
-      checkOperands(checked as unknown as ASTNode, left, right, source)
+      const operation = checked as unknown as ASTNode
+      checkOperands(operation, left, right, source)
+      if (readsTextArguments(operation))
+        return computeForAnyStartTime(left as unknown[], values => handle(values, right, ...rest))
+      if (ORDERINGS.includes(operation.op))
+        return computeForAnyStartTime([left, right], values => handle(...values, ...rest))
       return handle(left, right, ...rest)
     }
   if (!macro?.macroHasProps) return

@@ -65,6 +65,34 @@ it.each([
   expect(await told(playbook)).toContainEqual(expect.stringContaining(message))
 })
 
+describe('the start time in an expression', () => {
+  const show = (expression: string) =>
+    told(`vars: { day: '\${{ startTime("%F") }}' }\n${toSteps(`show: '\${{ ${expression} }}'`)}`)
+
+  it.each([
+    'vars.day > "2030-01-01"',
+    'vars.day == "2027-01-09"',
+    'vars.day in ["2027-01-09"]',
+    'size(vars.day)',
+    'vars.day.split("-")[0]',
+    'urlEncode(vars.day)',
+    'int(startTime("%H"))',
+    'timestamp(startTime("%FT%TZ")) + duration("30m")',
+  ])('refuses %s', async expression => {
+    expect(await show(expression)).toContainEqual(expect.stringMatching(/RB0921.*the start time/))
+  })
+
+  it.each([
+    'vars.day != "latest"',
+    '("/srv/" + vars.day).split("/")[2]',
+    '("/srv/" + vars.day).startsWith("/")',
+    'quote(vars.day)',
+    'replace(startTime("%T"), ":", "-")',
+  ])('accepts %s, which holds at any time', async expression => {
+    expect(await show(expression)).toEqual([])
+  })
+})
+
 it('lets only a procedure clear a path and make it anew', async () => {
   const steps = toSteps(
     'file: { path: /srv/a/log, state: absent }',
