@@ -311,7 +311,7 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
   }
   const { on, haproxy, out, back } = drain
   if (haproxy !== undefined) {
-    const member = { backend: haproxy, server: host, address: topology.hosts[host]?.address ?? host }
+    const member = { backend: haproxy, server: host, address: findOwnAddress(topology, host) ?? host }
     return {
       out: on.map(balancer => buildSetServerStateOp(balancer, 'drain', member, drainSeconds)),
       back: [
@@ -327,4 +327,11 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
     return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: USER_COMMAND_SECONDS }))
   }
   return { out: runOnBalancers(out, 'out'), back: runOnBalancers(back, 'back'), ...trackedByMarker }
+}
+
+/** Returns a host's address, unless another host in the same network has it too: a balancer's servers there may be that host's. */
+function findOwnAddress({ hosts }: Topology, name: HostName): string | undefined {
+  const { address, jump } = hosts[name] ?? {}
+  const owners = Object.values(hosts).filter(host => host.address === address && host.jump === jump)
+  return owners.length === 1 ? address : undefined
 }

@@ -5,7 +5,9 @@
 # - 6: operational state, where 2 means up
 # - 7: administrative state, where 0 means neither drained nor in maintenance
 backend=$1 name=$2 address=$3
-for sock in /var/lib/haproxy/runbook.sock /run/haproxy/admin.sock /var/lib/haproxy/stats; do [ ! -S "$sock" ] || break; done
+sockets='/var/lib/haproxy/runbook.sock /run/haproxy/admin.sock /var/lib/haproxy/stats'
+for sock in $sockets; do [ ! -S "$sock" ] || break; done
+[ -S "$sock" ] || { echo "HAProxy is not running, or its 'stats socket' is none of these: $sockets" >&2; exit 3; }
 command -v socat >/dev/null || { echo 'socat is not installed on this host' >&2; exit 3; }
 say() { echo "$1" | socat -t5 - "UNIX-CONNECT:$sock"; }
 known=$(say "show servers state $backend") || exit 3

@@ -77,6 +77,20 @@ hosts:
     expect(new Set(Object.values((await setup.apply()).how))).toEqual(new Set(['already']))
   })
 
+  it('finds a server by name only, if another host has the same address', async () => {
+    const topology = topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts)
+    const moved = Object.values(topology.hosts).map((host, i) =>
+      host.name === 'w2' ? host : { ...host, address: '198.51.100.9', port: 2200 + i },
+    )
+    const shared = { ...topology, hosts: Object.fromEntries(moved.map(host => [host.name, host])) }
+    const { plan } = await createSetup(shared).plan()
+    const drains = plan.steps.filter(({ id }) => id.endsWith('-out'))
+    expect(drains.map(({ run }) => JSON.stringify(run).match(/198\.51\.100\.\d+/)?.[0])).toEqual([
+      undefined,
+      '198.51.100.12',
+    ])
+  })
+
   it('leaves a host out that failed, and brings it back when the rest was done', async () => {
     const setup = createSetup(topologyOf([release('r1', { on: ['lb'], haproxy: 'app' })], {}, hosts))
     getOsState(setup.simulation, 'w2').services['chrony'] = { active: true, enabled: true }
