@@ -55,7 +55,7 @@ export async function prepareContinuation(
     ...(lists.length > 0 && { lists: Object.fromEntries(lists) }),
   }
   const edited = await compileEditedPlaybook(run, io)
-  if (repeatsFrom !== undefined) await requireFinishedStep(run, continuation, io)
+  const kept = repeatsFrom === undefined ? finished : await listStepsKept(run, finished, continuation, io)
   const count = continuation.finished.filter(id => id.startsWith('step.')).length
   const lines = [
     repeatsFrom === undefined
@@ -64,18 +64,29 @@ export async function prepareContinuation(
     ...(facts
       ? []
       : ["  this copy of the run lacks the values of the playbook's facts, so they are read again"]),
-    ...(edited ? describeEditedSteps(plan, edited, new Set(finished)) : []),
+    ...(edited ? describeEditedSteps(plan, edited, new Set(kept)) : []),
   ]
   return { continuation, lines }
 }
 
 /**
- * Validates `--start-at`, which repeats a failed run from an earlier point.
+ * Lists the finished steps that `--start-at` does not repeat: on each host, those before the first step that runs again.
  * @throws CommandError if the flag does not name a step or group that the run has finished
  */
-async function requireFinishedStep(run: StoredRun, continuation: Continuation, io: Io): Promise<void> {
+async function listStepsKept(
+  run: StoredRun,
+  finished: readonly Step[],
+  continuation: Continuation,
+  io: Io,
+): Promise<readonly Step[]> {
   const plan = await compileEditedPlaybook(run, io, continuation)
-  if (plan === undefined || plan.steps.some(({ id }) => continuation.finished.includes(id))) return
+  if (plan === undefined) return finished
+  const planned = new Set(plan.steps.map(({ id }) => id))
+  if (continuation.finished.some(id => planned.has(id)))
+    return [...Map.groupBy(finished, ({ host }) => host).values()].flatMap(steps => {
+      const firstRepeated = steps.findIndex(({ id }) => planned.has(id))
+      return firstRepeated < 0 ? steps : steps.slice(0, firstRepeated)
+    })
   throw new CommandError(
     'usage',
     `--start-at: run ${run.at.id} has finished no step or group called '${continuation.repeatsFrom}'`,
@@ -153,7 +164,7 @@ function describeEditedSteps(before: Plan, after: Plan, finished: ReadonlySet<St
     throw new CommandError(
       'refused',
       `the playbook no longer has the finished step ${nameSteps(mayBeRenamed)}, and has the new step ${nameSteps(added)}, which may be the same work`,
-      'nothing was changed. Give the finished step its old name and action back, and try again',
+      'nothing was changed. Give the finished step its old name and action back, and try again. To run it a second time, add --start-at with an earlier step',
     )
   const lists = {
     edited: changed.filter(step => !finished.has(step)),

@@ -82,7 +82,9 @@ export async function checkRepeatedSteps(
     const isRefused =
       !isCorrectedInReview(open, args) &&
       (repeated.some(step => sendsOnce(step) || final.has(step.id)) || (isHarmful && !isReplanned))
-    findings.push(isRefused ? finding : { ...finding, severity: 'warning' })
+    // `resume --edited` may be what has advised `--replan`, so this warning must not send the user back to it.
+    const help = isReplanned && { help: 'continue only if it is safe to run these steps a second time' }
+    findings.push(isRefused ? finding : { ...finding, ...help, severity: 'warning' })
   }
   return {
     ...observation,

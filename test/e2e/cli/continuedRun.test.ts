@@ -124,6 +124,27 @@ describe('a failed run whose step was corrected', () => {
     expect(readLog(site)).toBe('Save End')
   })
 
+  it('lets --start-at repeat finished steps that were edited or renamed, and no earlier one', async () => {
+    const { site } = await fail([logged('Save'), logged('Again'), logged('Old'), TYPO])
+    fixTypo(site)
+    editPlaybook(site, 'echo Again', 'echo Other')
+    editPlaybook(site, 'name: Old', 'name: New')
+    expect((await site.type('runbook resume --edited')).text).toContain('--start-at')
+    editPlaybook(site, 'name: Save', 'name: Keep')
+    expect((await site.type('runbook resume --edited --start-at Again')).code).toBe(12)
+    editPlaybook(site, 'name: Keep', 'name: Save')
+    const { text } = await succeed(site, 'runbook resume --edited --start-at Again')
+    expect(text).not.toContain('not run again')
+    expect(readLog(site)).toBe('Save Again Old Other Old')
+  })
+
+  it('does not advise --edited to someone who replans', async () => {
+    const { site } = await fail([logged('Save'), TYPO])
+    const { text } = await site.type('runbook resume --replan', 'n')
+    expect(text).toContain('RB0969')
+    expect(text).not.toContain('--edited')
+  })
+
   it('measures again after a failed assert, and repeats nothing else', async () => {
     const measure = [
       '{ name: Measure, command: cat /log, register: log }',
