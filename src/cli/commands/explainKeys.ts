@@ -2,6 +2,7 @@ import drillSchema from '../../../schemas/drill.schema.json' with { type: 'json'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import { playbookSchema, resolveSchemaRef, type Schema, type SchemaNode } from '../../playbook/schemaAt.ts'
 import { firstSentence } from '../../playbook/shape.ts'
+import { IMPLIED_KEY_BY_SCHEMA } from '../../playbook/shortForms.ts'
 import { describeSchemaType } from '../../playbook/typeWords.ts'
 import { wrapText } from '../../views/layout.ts'
 
@@ -88,6 +89,16 @@ function listValues(node: SchemaNode): readonly string[] {
   return (node.enum ?? (node.const === undefined ? [] : [node.const])).map(formatInlineYaml)
 }
 
+/** The schema allows a string for most actions. Unless the action has a short form, that string must be an expression. */
+function describeType(name: string, node: SchemaNode, schema: Schema): string {
+  const type = [node.type ?? 'object'].flat().join()
+  const action = `${name}Action`
+  const isAction = node.properties !== undefined && node.properties === schema.$defs[action]?.properties
+  if (isAction && type === 'object,string' && IMPLIED_KEY_BY_SCHEMA[action] === undefined)
+    return 'a map, or one ${{ … }} that gives a map'
+  return describeSchemaType(type)
+}
+
 function renderKey(
   title: string,
   { name, node, isRequired, kind }: Key,
@@ -98,7 +109,7 @@ function renderKey(
   const values = listValues(node)
   const kinds = listKeys(node, schema).flatMap(key => (key.name === 'kind' ? listValues(key.node) : []))
   const value = [
-    values.length > 0 ? values.join(', ') : describeSchemaType([node.type ?? 'object'].flat().join()),
+    values.length > 0 ? values.join(', ') : describeType(name, node, schema),
     ...(kinds.length === 0 ? [] : [`its kind is one of ${kinds.join(', ')}`]),
     ...(isRequired ? ['required'] : []),
     ...(node.default === undefined ? [] : [`by default ${formatInlineYaml(node.default)}`]),

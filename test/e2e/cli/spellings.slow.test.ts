@@ -138,6 +138,8 @@ describe('explain', () => {
     ['dtr.replicas[0].id', /12 hex digits/],
     ['storage.url', /with kind: nfs/],
     ['file', /file: \{ path: [^]*\* path /],
+    ['http', /Value: a map, or one \$\{\{ … \}\} that gives a map\./],
+    ['manual', /Value: a map or a string\./],
     ['drill', /\* cluster [^]* phases [^]* spare /],
     ['phases.fault', /a key of a drill/],
   ])('knows %s', async (topic, expected) => {
