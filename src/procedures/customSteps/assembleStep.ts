@@ -34,7 +34,7 @@ export function assembleStep(
     run: draft.run,
     withinSeconds: draft.withinSeconds,
     takes: draft.takes,
-    ...determineStepRisk(spec.risk, action, draft),
+    ...determineStepRisk(entry, action, draft),
     inDoubt: draft.inDoubt ?? 'repeat',
     ...(spec.retries !== undefined && { retries: spec.retries }),
     ...(spec.retryDelaySeconds !== undefined && { retryDelaySeconds: spec.retryDelaySeconds }),

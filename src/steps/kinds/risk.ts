@@ -3,8 +3,8 @@ import { isInFolder, normalizePath } from '../../plan/commandPaths.ts'
 import { stripHandlerBookkeeping } from '../../plan/markers.ts'
 import type { Command, Step, Value } from '../../plan/step.ts'
 import { unwrapCommand } from '../../plan/wrapped.ts'
-import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
-import type { StepEntry } from '../entries.ts'
+import type { ActionSpec, CommandSpec } from '../../playbook/steps.ts'
+import { findGroupOwningRescueOrAlways, type StepEntry } from '../entries.ts'
 import { deletesData } from './kindTable.ts'
 import { isXargsRm, listShellCommands, withoutWrappers } from './shellCommands.ts'
 import type { StepDraft } from './stepKind.ts'
@@ -13,24 +13,32 @@ import { usesItem } from '../../plan/itemValues.ts'
 /**
  * Returns the risk level of a user-defined step.
  * A step that deletes data is always rated irreversible, so that a lower `risk:` cannot be used to avoid an approval.
- * For a command step, runbook can only guess whether it deletes data. There, an explicit `risk:` or `undo:` wins.
+ * For a command or a request, runbook can only guess whether it deletes data. There, an explicit `risk:` or `undo:` wins.
  */
 export function determineStepRisk(
-  declaredRisk: StepSpec['risk'],
+  entry: StepEntry,
   action: ActionSpec,
   draft: StepDraft,
 ): Pick<Step, 'risk' | 'inferredRisk'> {
-  const isDestructive =
-    action.kind === 'command'
-      ? declaredRisk === undefined &&
-        action.undo === undefined &&
-        listCommandTexts(action, draft).some(
-          line => isDestructiveCommand(line) || deletesUnseenFiles(line) || deletesItem(line, draft),
-        )
-      : declaredRisk !== 'irreversible' && deletesData(action) && draft.run.length > 0
-  return isDestructive
+  return isDestructive(entry, action, draft)
     ? { risk: 'irreversible', inferredRisk: true }
-    : { risk: declaredRisk ?? draft.risk ?? 'none' }
+    : { risk: entry.spec.risk ?? draft.risk ?? 'none' }
+}
+
+function isDestructive(entry: StepEntry, action: ActionSpec, draft: StepDraft): boolean {
+  const { risk: declaredRisk } = entry.spec
+  // Under `rescue` or `always`, a DELETE removes what its own group has created, such as the silence of an alert.
+  if (action.kind === 'http')
+    return declaredRisk === undefined && action.method === 'DELETE' && !findGroupOwningRescueOrAlways(entry)
+  if (action.kind !== 'command')
+    return declaredRisk !== 'irreversible' && deletesData(action) && draft.run.length > 0
+  return (
+    declaredRisk === undefined &&
+    action.undo === undefined &&
+    listCommandTexts(action, draft).some(
+      line => isDestructiveCommand(line) || deletesUnseenFiles(line) || deletesItem(line, draft),
+    )
+  )
 }
 
 export function reportUnderstatedRiskOfDeletion({ spec, path }: StepEntry): readonly Finding[] {

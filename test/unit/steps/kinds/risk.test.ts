@@ -110,3 +110,30 @@ describe('the risk of a command', () => {
     expect(riskOf({ ...action, undo: { argv: ['/srv/restore'] } })).toBe('none')
   })
 })
+
+describe('an http step', () => {
+  const send = (method: 'DELETE' | 'POST'): ActionSpec => ({
+    kind: 'http',
+    method,
+    url: 'https://registry.example.com/v2/app/manifests/old',
+    timeoutSeconds: 9,
+  })
+
+  it('is irreversible if it deletes, unless `risk` says otherwise', () => {
+    expect(riskOf(send('DELETE'))).toBe('irreversible')
+    expect(riskOf(send('DELETE'), { risk: 'none' })).toBe('none')
+    expect(riskOf(send('POST'))).toBe('none')
+  })
+
+  it('is not irreversible if it cleans up after its group', () => {
+    const steps = [
+      step(send('POST')),
+      step(send('DELETE'), { name: 'Lift', cleanup: { part: 'always', index: 0 } }),
+    ]
+    const { selectedEntries } = expandSteps(
+      topologyOf([{ name: 'Group', hosts: ['m1'], actions: [], steps }]),
+      seen,
+    )
+    expect(selectedEntries.flatMap(entry => entry.steps.map(({ risk }) => risk))).toEqual(['none', 'none'])
+  })
+})
