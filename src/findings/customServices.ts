@@ -93,7 +93,7 @@ export const customServiceDocs = {
     blocks: ['restore'],
     acceptable: true,
     title: 'Clients cannot be kept away from a service while its dump is loaded',
-    why: "A client that reaches a half-loaded service reads wrong answers, and its writes may be overwritten or break the load. So a restore closes the TCP ports of the service's units to all hosts but the members. It stops before the load if it cannot: the units listen on no port themselves, as with a container, or the host lacks iproute2 or Linux 4.17.",
+    why: "A client that reaches a half-loaded service reads wrong answers, and its writes may be overwritten or break the load. So a restore closes the TCP ports of the service's units to all hosts but the members. It stops before the load if it cannot: the units listen on no port themselves, as with a container, or the host lacks iproute2 or Linux 4.17. Closing the ports does not keep out programs that run on the hosts of the members.",
     fix: 'Stop the clients yourself, accept this code, and restore again. The restore then closes no port. Do the same if `load` reaches the service through another host, such as a load balancer.',
   },
   RB1431: {

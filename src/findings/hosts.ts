@@ -204,7 +204,7 @@ export const hostsDocs = {
     title: 'A host did not answer a query',
     severity: 'warning',
     means: 'queryFailed',
-    why: 'The host accepts logins, but the named query has timed out or failed twice. A plan continues, since none of its guards rests on the answer. `status` cannot tell that all is well.',
+    why: 'The host accepts logins, but the named query has timed out or failed twice. A plan continues, since none of its guards rests on the answer. `status` cannot tell that all is well. A host whose engine is stopped, or whose swarm has no leader, causes neither this finding nor RB1151, since no answer is expected.',
     fix: 'Look at the load, at Docker and at the storage on that host, then try again. `runbook explain QUERY` says what is asked.',
   },
   RB1153: {

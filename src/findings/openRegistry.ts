@@ -40,7 +40,7 @@ export const openRegistryDocs = {
     blocks: ['apply', 'restore'],
     means: 'shownAsProblem',
     why: 'A member without its share uses the folder on its own disk. It passes its health check, but its clients cannot pull, and what they push is missing on all other members. Mounting the share hides those files, and a running container keeps the old folder.',
-    fix: "Run `runbook repair FILE`. It takes the member out of service, mounts the share if /etc/fstab or a mount unit declares it, copies the local files to it, and puts the member back. If the share is not declared, mount it yourself, and repair again. If DTR's folder is no longer meant to be a mount, delete /etc/runbook/share-guard on that host.",
+    fix: "Run `runbook repair FILE`. It takes the member out of service, mounts the share if /etc/fstab or a mount unit declares it, copies the local files to it, and puts the member back. If the share is not declared, mount it yourself, and repair again. If DTR's folder is no longer meant to be a mount, delete /etc/runbook/share-guard on that host. `runbook reset` and a move to another kind of storage remove `runbook-share-guard.service`.",
     sources: ['https://github.com/moby/moby/issues/17485'],
   },
   RB1051: {

@@ -188,7 +188,7 @@ export const restoreDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A backup was made by a cluster that had already been replaced',
-    why: "A restore has put another cluster in this one's place, and the old one has gone on making backups, as when a lost site gets its power back. Those backups lack all that was written to the replacement. So they are restored only by name, and `keep` deletes no earlier backup for them.",
+    why: "A restore has put another cluster in this one's place, and the old one has gone on making backups, as when a lost site gets its power back. Those backups lack all that was written to the replacement. So they are restored only by name, and `keep` deletes no earlier backup for them. The restore records the replacement in the store, as `.takeovers.json`, and in the restic repository.",
     fix: "Stop the old site's timer, or change the keys of the store. To get data that only such a backup has, name it with `restore --backup`. If the old cluster is the one in use after all, accept this finding for one backup: that cluster then takes the place of its replacement.",
   },
 } satisfies FindingDocs

@@ -69,7 +69,7 @@ export const stackDocs = {
     severity: 'error',
     blocks: ['apply'],
     title: "Docker's client on the manager refuses a Compose file",
-    why: "The client reads the Compose files, and its version need not be the engine's. Jobs, for example, need client 23 or later. Where the manager has no client yet, the plan assumes the engine's version, and only warns.",
+    why: "The client reads the Compose files, and its version need not be the engine's. Jobs, for example, need client 23 or later. Where the manager has no client yet, the plan assumes the engine's version, and only warns. A client before version 23 also needs a `version` line in the file.",
     fix: 'Change the line that the message names, or install a later client on the managers.',
     sources: [STACK_DEPLOY],
   },

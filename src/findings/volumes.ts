@@ -243,7 +243,7 @@ export const volumeDocs = {
   RB1469: {
     severity: 'warning',
     title: 'A loaded database may not fit on its disk',
-    why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load continues, and is ended if the disk gets nearly full. Its copy is then deleted, and the live volume is untouched.',
+    why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load continues, and is ended when only 64 MB are left on the disk. Its copy is then deleted, and the live volume is untouched.',
     fix: 'If the load is ended, make room on that disk and resume, or restore onto another node with `--to`. Do not delete the live volume to make room.',
   },
   RB1473: {

@@ -166,7 +166,7 @@ export interface DrillFile {
      */
     abortWhen?: {
       /**
-       * Name of a group; needs 'below'.
+       * The name of a quorum, such as `swarm raft`, `UCP etcd`, `UCP auth store`, `DTR database` or `registry members`. Needs `below`.
        */
       quorum?: string
       /**

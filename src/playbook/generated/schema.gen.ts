@@ -1869,7 +1869,7 @@ export interface RegistrySection {
   uid?: number
   mirrorOf?: MirroredRegistry
   /**
-   * Runs the registry in a container of this image, on hosts with Docker Engine, whatever their distribution. Default: the package `docker-registry` of Debian and Ubuntu.
+   * Runs the registry in a container of this image, on hosts with Docker Engine, whatever their distribution. Default: the package `docker-registry` of Debian and Ubuntu. Without a `docker` section, the engines must already be installed.
    */
   image?: string
   tokenServer?: TokenServer
@@ -2273,7 +2273,7 @@ export interface StackSection {
     [k: string]: StackLogin
   }
   /**
-   * What becomes of the data in each volume, by its key in the Compose files, or for a bind mount by its path on the node. Backups lack a volume that is not listed, and say so.
+   * What becomes of the data in each volume, by its key in the Compose files, or for a bind mount by its path on the node. With a `backup` section, a volume or writable bind mount that is not listed is refused (RB0526).
    */
   volumes?: {
     [k: string]: StackVolume
@@ -2315,7 +2315,7 @@ export interface StackLogin {
   password: string
 }
 /**
- * Exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. A bind mount is named by its path, of letters, digits and `_ . / @ + -`; for a single file, mount its folder. A writable one without a decision is reported, unless it is a socket or lies in /dev, /proc, /run, /sys, /tmp or /var/log.
+ * Exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. A bind mount is named by its path, of letters, digits and `_ . / @ + -`; for a single file, mount its folder. With a `backup` section, a writable one without a decision is refused (RB0526), unless it is a socket or lies in /dev, /proc, /run, /sys, /tmp or /var/log.
  */
 export interface StackVolume {
   /**
@@ -2331,7 +2331,7 @@ export interface StackVolume {
    */
   stop?: boolean
   /**
-   * A shell command that runs in the service's container, and prints the data on standard output. If it fails, prints nothing or is cut off, the backup stays incomplete. A pipe fails with any of its parts. The stack's secrets are masked in its messages; if runbook cannot read one without a prompt, all messages are withheld.
+   * A shell command that runs in the service's container, and prints the data on standard output. If it fails, prints nothing or is cut off, the backup stays incomplete. A pipe fails with any of its parts. While services are stopped for the backup, a dump may print nothing for more than 90 seconds only if its container is busy or it writes to standard error. The stack's secrets are masked in its messages; if runbook cannot read one without a prompt, all messages are withheld.
    */
   dump?: string
   /**
@@ -2464,7 +2464,7 @@ export interface CustomServiceSection {
  */
 export interface ServiceMembers {
   /**
-   * Prints the host name or the address of each member. Runs on a healthy member. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   * Prints the host name or the address of each member, as the playbook has it, and nothing else. Runs on a healthy member. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
    */
   list: string
   /**
