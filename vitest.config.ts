@@ -13,11 +13,19 @@ class GrowthLast extends BaseSequencer {
 
 const quickTests = [...listUnitTests(), 'test/e2e/journey.test.ts']
 
+/** These tests would take the gate beyond its 30 minutes on a slow machine. The suite sim/short-sweeps runs them. */
+const sweeps =
+  '**/{knowingLess,killedRepairs,repairFailures,histories,anyState,margin,storedFiles}.slow.test.ts'
+const notIntegration = process.env['WITHOUT_SWEEPS'] ? [...quickTests, sweeps] : quickTests
+
 export default defineConfig({
   test: {
     projects: [
       { extends: true, test: { name: 'quick', include: quickTests } },
-      { extends: true, test: { name: 'integration', include: ['test/**/*.test.ts'], exclude: quickTests } },
+      {
+        extends: true,
+        test: { name: 'integration', include: ['test/**/*.test.ts'], exclude: notIntegration },
+      },
     ],
     coverage: { include: ['src/**/*.ts'], exclude: ['**/*.gen.*'], reporter: ['text-summary', 'html'] },
     globalSetup: ['scripts/updateValidators.mjs', 'test/support/buildIfNeeded.ts'],

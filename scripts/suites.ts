@@ -14,6 +14,8 @@ export const suites: { readonly [name: string]: string } = {
   'from-git': '.ci/from-git',
 
   'sim/sweep': `${bundled} test/simulation/sweep/sweep.ts`,
+  'sim/short-sweeps':
+    'vitest run knowingLess.slow killedRepairs.slow repairFailures.slow histories.slow anyState.slow margin.slow storedFiles.slow',
   'sim/pairs': `${bundled} test/simulation/sweep/pairs.ts`,
   'sim/matrix': `${bundled} test/simulation/matrix/matrix.ts`,
   'sim/lives': 'npm run --silent lives -- --seed today',
