@@ -124,8 +124,10 @@ export interface FindingDoc {
 /** Returns the explanation of an error code. For an error marked `isRisk`, appends which commands the error blocks. */
 export function describeFinding({ why, isRisk, blocks = [] }: FindingDoc): string {
   if (!isRisk) return why
-  const exception = blocks.some(work => work !== 'apply') ? ', unless they would cause this harm' : ''
-  return `${why} This error refuses \`apply\`. Backups, repairs and restores do their work${exception}, and then exit with 21; \`status\` says AT RISK.`
+  const exception = blocks.some(work => work !== 'apply')
+    ? ' (unless they would cause this harm themselves)'
+    : ''
+  return `${why} This error blocks \`apply\`. Backups, repairs and restores still run${exception}, but exit with code 21, and \`status\` reports AT RISK.`
 }
 
 export type FindingDocs = { readonly [code: `RB${number}`]: FindingDoc }

@@ -8,7 +8,7 @@ export const dtrDocs = {
     blocks: ['apply', 'recover'],
     acceptable: true,
     why: 'DTR is missing from all hosts, but a complete backup exists. `runbook apply` does not restore backups: it would install an empty registry. An installed registry blocks a later restore, and new backups of the empty registry would replace the good ones.',
-    fix: '`runbook restore FILE`, or `runbook resume` if a restore was interrupted. If you want an empty registry, accept the finding with the reason.',
+    fix: 'Run `runbook restore FILE`, or `runbook resume` if a restore was interrupted. If you want an empty registry, accept this error with a reason.',
   },
   RB0807: {
     severity: 'error',
@@ -16,7 +16,7 @@ export const dtrDocs = {
     title: 'Removing a replica would delete the images on its local disk',
     acceptable: true,
     why: 'Without shared storage, each replica keeps the images pushed to it only on its own disk. Removing the replica deletes those images. Their tags remain listed, but can no longer be pulled.',
-    fix: 'Move the registry to shared storage first, with the images of every replica copied there. Or accept the finding, giving the place of the copies as the reason.',
+    fix: 'Move the registry to shared storage first, with the images of every replica copied there. Or accept this error, giving the location of your copies of the images as the reason.',
     sources: ["Docker's knowledge base: Docker EE best practices"],
   },
   RB0817: {
@@ -24,7 +24,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     why: 'runbook cannot reach any DTR replica on the ports in the playbook, so a healthy registry would look lost. This happens when the playbook changes the ports of all replicas at once. At least one replica must keep its port while the others change.',
-    fix: 'Leave one replica at its port, apply, then move that one too.',
+    fix: "Keep one replica on its old port and apply. Then change that replica's port too, and apply again.",
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   RB0833: {
@@ -32,7 +32,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'When UCP gets a certificate from a new CA, DTR logins fail until DTR trusts that CA. To avoid that outage, `runbook apply` points DTR at a UCP manager that already has the new certificate. This needs at least two managers, and DTR must report which manager it uses.',
-    fix: 'Join a second manager first. Or do it by hand in a quiet hour; nobody can log in to DTR between the two steps. 1. On one manager after another, put ca.pem, cert.pem and key.pem into the volume ucp-controller-server-certs and restart ucp-controller. 2. At once, with the new CA in CA: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$CA" --existing-replica-id ID. Then apply finds everything as declared.',
+    fix: 'Add a second manager first. Or switch the CA by hand at a quiet time, because nobody can log in to DTR between these two steps. 1. On one manager after another, put ca.pem, cert.pem and key.pem into the volume ucp-controller-server-certs and restart ucp-controller. 2. Immediately put the new CA certificate into the shell variable CA, and run: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$CA" --existing-replica-id ID. Afterwards, `runbook apply` has nothing left to change.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
     ],
@@ -42,14 +42,14 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: "A host can run only one DTR replica, and this host has containers or volumes of another one. A new replica would conflict with them over ports. runbook does not delete them, because they may have the only copy of DTR's metadata.",
-    fix: 'To keep it, write its id in the playbook. Drop it only while other replicas or a backup have the metadata: destroy that id on its host (after `remove`, if the database still knows it).',
+    fix: "To keep the existing replica, write its id in the playbook. Delete it only if other replicas or a backup have DTR's metadata. To delete it, run the DTR installer's `destroy` with that id on its host. If DTR still lists the replica, run the installer's `remove` first.",
   },
   RB0851: {
     title: 'The plan upgrades the registry to a newer DTR version',
     severity: 'warning',
     blocks: ['apply', 'restore'],
     why: 'The playbook names a newer DTR version than the running one. DTR is upgraded one minor version at a time (patch versions may be skipped), and the upgrade cannot be undone.',
-    fix: 'Check the versions in between in the plan. To stay where you are, write the version that runs.',
+    fix: 'Check the intermediate versions in the plan. If you do not want to upgrade, set the running version in the playbook.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
   },
   RB0852: {
@@ -57,7 +57,7 @@ export const dtrDocs = {
     severity: 'warning',
     blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     why: 'The DTR installer uses a helper container named dtr-phase2 for every install and join. If a stopped container of that name is left over, the next installer run fails with a name conflict.',
-    fix: 'apply shows the end of its log and removes it. It touches nothing that is running.',
+    fix: "Run `runbook apply`: it shows the end of the stopped container's log, and removes the container. It never removes a running container.",
     sources: ["Output of DTR's bootstrapper, captured by its users"],
   },
   RB0853: {
@@ -80,13 +80,13 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'DTR has a replica that is not under `dtr.replicas` in the playbook, so the plan would miscalculate the quorum. runbook never removes a replica just because the playbook omits it.',
-    fix: 'Add it to the playbook with its id, or remove it. `absent: {replicas: [ID]}` removes only the replica. `absent: {nodes: [HOST]}` and `--prune` also take its host out of the swarm, and clean it.',
+    fix: 'Add the replica to the playbook with its id, or remove it from DTR. `absent: {replicas: [ID]}` removes only the replica. `absent: {nodes: [HOST]}` and `--prune` also take its host out of the swarm, and clean it.',
   },
   RB0856: {
     title: "DTR's database still lists a replica that no longer exists",
     severity: 'warning',
     why: "DTR's database still lists a replica whose containers are gone, for example because its host was rebuilt. No new replica can join until that entry is removed.",
-    fix: 'Run apply: it removes the ghost through a healthy replica, then joins the replica again.',
+    fix: "Run `runbook apply`: it uses a healthy replica to remove the dead replica from DTR's list, then adds the replica again.",
     sources: ["Docker's knowledge base: Unhealthy DTR replica"],
   },
   RB0857: {
@@ -94,14 +94,14 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'The host has containers or volumes of a replica that is not a member of the DTR cluster. The replica was removed while its host was off, was dropped by an emergency repair, or failed to join.',
-    fix: 'Resume the interrupted run, or apply: what a run of runbook left is cleared and the replica joins again. Anything else is deleted only by `runbook recover site-rejoin FILE` or by --prune.',
+    fix: "Resume the interrupted run, or run `runbook apply`. If runbook's own join failed, its leftovers are deleted and the replica joins again. Any other unlisted replica is deleted only by `runbook recover site-rejoin FILE` or by --prune.",
   },
   RB0858: {
     title: "The registry's current storage differs from the storage in the playbook",
     severity: 'error',
     blocks: ['apply', 'restore', 'repairStorage'],
     why: 'From DTR 2.6 on, switching to another storage erases all image tags, unless DTR is told that the images were copied (--storage-migrated or keep_metadata).',
-    fix: 'If the old storage is gone, `runbook repair FILE` restores the images into the new one and keeps the tags. To stay, set the storage that the registry currently uses in the playbook. To move: write `moveImages: true` under `dtr`, and `apply` copies the images, pauses pushes for the last copy, compares and switches. That works between folders and exports, and between one of them and an S3 bucket with access keys. Otherwise: make the registry read-only, copy everything it has mounted at /storage, run `runbook backup create FILE`, then accept this finding, giving where and when you copied as the reason. apply switches and keeps the tags. If both storages are folders, it first checks that every file is there, and afterwards that images that were complete still are. In an object store, missing files only show after the switch. If runbook 0.6.0 or earlier restored this DTR with `restore --from`, it may still use the bucket of production. Correct that before you remove the isolation of the copy.',
+    fix: "If the old storage is gone, `runbook repair FILE` restores the images into the new storage and keeps the tags. To keep the current storage, name it in the playbook. To move to the new storage, write `moveImages: true` under `dtr`: `apply` then copies the images, pauses pushes for a final copy, compares both storages and switches. That works between folders and NFS exports, and between either of them and an S3 bucket with access keys. For other storages, make the registry read-only, copy everything that it has mounted at /storage, and run `runbook backup create FILE`. Then accept this error, giving where and when you copied as the reason. `apply` then switches and keeps the tags. If both storages are folders, it checks before the switch that every file was copied, and afterwards that complete images are still complete. In an object store, missing files only show after the switch. A copy of DTR that runbook 0.6.0 or earlier made with `restore --from` may still use the production bucket. Correct that before you end the copy's isolation.",
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md',
@@ -112,7 +112,7 @@ export const dtrDocs = {
     title: 'The images were not completely copied to the new storage',
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: 'Some image files are missing from the new storage or have a different size, although the playbook confirms the copy by accepting RB0858. Pulls of those images would fail after the switch. With `dtr.moveImages`: the replica that is to copy cannot read one of the two storages.',
+    why: 'Some image files are missing from the new storage or have a different size, although the playbook confirms the copy by accepting RB0858. Pulls of those images would fail after the switch. With `dtr.moveImages`, this error means that the replica that should copy the images cannot read one of the two storages.',
     fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch.',
   },
   RB0874: {
@@ -120,7 +120,7 @@ export const dtrDocs = {
     blocks: ['apply', 'restore', 'recover'],
     title: 'A replica moved to another host in the playbook but kept its id',
     why: 'A DTR replica cannot move to another host under the same id. The new replica cannot join while the old one has that id, and removing the old one first would put the quorum at risk.',
-    fix: 'Delete `id` at the new replica, so that it gets its own, and name the old id under `absent.replicas`. The new one then joins before the old one goes.',
+    fix: 'Delete `id` from the new replica, so that it gets a new id, and list the old id under `absent.replicas`. The new replica then joins before the old replica is removed.',
   },
   RB0878: {
     severity: 'warning',
@@ -134,7 +134,7 @@ export const dtrDocs = {
     acceptable: true,
     title: 'The registry publishes a different CA certificate than the playbook specifies',
     why: "Clients download the CA certificate from DTR's /ca endpoint, and DTR serves a different one than the playbook names. `runbook apply` cannot fix this, because DTR changes its CA only when its server certificate changes, and that certificate is already correct.",
-    fix: 'With the playbook\'s files in CA and CERT, and the key in DTR_KEY and MSR_KEY: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD -e DTR_KEY -e MSR_KEY DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$UCP_CA" --existing-replica-id ID --dtr-ca "$CA" --dtr-cert "$CERT". If both texts mean the same CA, accept the finding.',
+    fix: 'Put the playbook\'s CA and certificate into the shell variables CA and CERT, and the private key into DTR_KEY and MSR_KEY. Then run: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD -e DTR_KEY -e MSR_KEY DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$UCP_CA" --existing-replica-id ID --dtr-ca "$CA" --dtr-cert "$CERT". If both certificates represent the same CA, accept this warning.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   RB0880: {
@@ -159,7 +159,7 @@ export const dtrDocs = {
     blocks: ['apply', 'restore'],
     means: 'backupRequired',
     why: 'An upgrade can only be undone by restoring a backup, and that backup must be of the version before the upgrade.',
-    fix: 'With `backup:` in the playbook, run `runbook backup create FILE`: a complete, verified backup younger than backup.maxAgeHours turns this into a note. Without it, back up the metadata (`docker run … backup`) and the images, then accept this finding, giving place and time as the reason.',
+    fix: "If the playbook has a `backup:` section, run `runbook backup create FILE`. A complete, verified backup younger than `backup.maxAgeHours` turns this error into a note. Otherwise back up the metadata (`docker run … backup`) and the images yourself. Then accept this error, giving the backup's location and time as the reason.",
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
   },
@@ -168,13 +168,13 @@ export const dtrDocs = {
     severity: 'warning',
     blocks: ['apply', 'restore'],
     why: 'The host has DTR containers or volumes that belong to no current replica, and they block ports and container names. They are left by a failed join, or by a replica that was removed while its host was off.',
-    fix: '`absent: {replicas: [ID]}` or `--prune`: apply asks the registry once more, then destroys them.',
+    fix: 'List the replica under `absent: {replicas: [ID]}`, or use `--prune`. `runbook apply` then checks again that DTR does not list the replica, and deletes its containers and volumes.',
   },
   RB0884: {
     title: 'DTR has lost its quorum, but some stopped replicas can be started',
     severity: 'warning',
     why: 'DTR has lost its quorum because some replicas are stopped, but their hosts are reachable. Starting those replicas is the safest repair, because no replica is added or removed.',
-    fix: 'Run apply: it starts them together and waits for the quorum. If that does not return, it stops there.',
+    fix: 'Run `runbook apply`: it starts the stopped replicas together and waits for the quorum. If the quorum does not return, the run stops.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
     ],
@@ -185,7 +185,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'Adding a DTR replica while another is unhealthy can split the cluster. Removing a healthy replica while another is unhealthy can lose the quorum, and DTR removes dead replicas only if all the others are healthy. runbook cannot tell the health of replicas that `--limit` or `--only` leaves out.',
-    fix: 'Follow the advice printed with the finding, then run the command again.',
+    fix: 'Follow the advice in the error message, then run the command again.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-single-replica.md',
     ],
@@ -215,7 +215,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'DTR is already installed, and installing it again could create a second, separate registry. To add replicas instead, list at least one existing replica under `dtr.replicas`.',
-    fix: 'Keep at least one of its replicas, with its id, in the playbook.',
+    fix: 'List at least one existing DTR replica, with its id, in the playbook.',
     sources: [
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md',
       'https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md',
@@ -226,7 +226,7 @@ export const dtrDocs = {
     severity: 'warning',
     blocks: ['apply', 'restore'],
     why: 'Upgrades and configuration changes restart the DTR replicas one by one. Without active health checks, the load balancer keeps sending clients to a replica while it restarts.',
-    fix: 'Use haproxy, or choose a quiet hour.',
+    fix: 'Use HAProxy as the load balancer, or apply the change at a quiet time.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
     ],
@@ -245,7 +245,7 @@ export const dtrDocs = {
     blocks: ['apply', 'restore', 'recover'],
     means: 'followsFromLostUcp',
     why: "Half or more of the DTR replicas are gone, so DTR's database can neither read nor write. `runbook apply` cannot repair this, because the replicas are lost and not just stopped. Adding or removing a replica now would make things worse.",
-    fix: 'Bring nodes back: engine, network, disk. If they are gone for good: emergency-repair from the survivor with the newest report, then join.',
+    fix: "Bring the failed nodes back: check Docker, the network and the disk. If they are gone for good, run DTR's emergency-repair from the remaining replica with the newest health report, then join new replicas.",
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
     ],
@@ -255,7 +255,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover', 'repairDtr'],
     why: "The DTR installer's container, dtr-phase2, is already running. A second installer would conflict with it over the container name and the database lock.",
-    fix: 'Wait until it has ended: a run takes some minutes. The message says since when it runs. If `docker logs dtr-phase2` on that host says nothing new, it hangs: `docker rm --force dtr-phase2` there ends it, and the next apply clears what it left.',
+    fix: 'Wait for the installer to finish, which takes a few minutes; the message shows when it started. If `docker logs dtr-phase2` on that host shows no new output, the installer is hanging. End it there with `docker rm --force dtr-phase2`; the next `apply` removes its leftovers.',
     sources: ["Output of DTR's bootstrapper, captured by its users"],
   },
   RB0893: {
@@ -270,7 +270,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'The DTR installer must have the same version as the cluster, but the replicas run two different versions. Make all replicas healthy and finish the interrupted upgrade first.',
-    fix: 'Run apply: it removes lost members, finishes the upgrade, then lets members join and leave. What the message names has to wait for that.',
+    fix: 'Run `runbook apply`: it removes lost replicas, finishes the upgrade, and only then adds or removes other replicas. The change that the message names must wait until then.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/restore-from-backup.md',
     ],
@@ -280,7 +280,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'The registry still accepts pushes while its storage is being moved. Images pushed after the copy would exist only in the old storage.',
-    fix: 'Make the registry read-only, then copy: curl -u ADMIN -X POST https://DTR/api/v0/meta/settings -H "content-type: application/json" -d \'{"readOnlyRegistry": true}\'. apply allows pushes again after the switch. Or accept the finding with the reason why nobody pushes.',
+    fix: 'Before you copy the images, make the registry read-only: curl -u ADMIN -X POST https://DTR/api/v0/meta/settings -H "content-type: application/json" -d \'{"readOnlyRegistry": true}\'. `runbook apply` allows pushes again after the switch. Or accept this error with the reason why nobody pushes.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
@@ -290,7 +290,7 @@ export const dtrDocs = {
     title: 'The registry is read-only',
     severity: 'warning',
     why: 'The registry is in read-only mode and refuses every push. The mode may have been turned on for a backup or to copy the images.',
-    fix: 'When it is no longer needed, allow pushes again: curl -u ADMIN -X POST https://DTR/api/v0/meta/settings -H "content-type: application/json" -d \'{"readOnlyRegistry": false}\'.',
+    fix: 'When read-only mode is no longer needed, allow pushes again: curl -u ADMIN -X POST https://DTR/api/v0/meta/settings -H "content-type: application/json" -d \'{"readOnlyRegistry": false}\'.',
     acceptable: true,
   },
   RB0897: {
@@ -319,7 +319,7 @@ export const dtrDocs = {
     acceptable: true,
     title: "The registry's storage settings differ from the playbook",
     why: 'DTR uses the storage that the playbook names, but with different settings, such as the access key or the mount options. `runbook apply` does not change these settings, because reconfiguring the storage can erase every image tag. The S3 access key is the only credential that runbook compares.',
-    fix: 'Copy the current settings of the registry into the playbook. Or change them in DTR and keep its metadata: settings page, Storage; or PUT /api/v0/admin/settings/registry with keep_metadata.',
+    fix: "Copy the current settings of the registry into the playbook. Or change the settings in DTR in a way that keeps its metadata: use Storage on DTR's settings page, or call PUT /api/v0/admin/settings/registry with keep_metadata.",
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/release-notes.md',
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
@@ -329,22 +329,22 @@ export const dtrDocs = {
     title: "DTR's logins depend on one manager",
     severity: 'warning',
     acceptable: true,
-    why: "DTR checks every login at one address of UCP. If that is a manager's own address, pushes and private pulls fail while that manager is down, although no quorum is lost. `runbook apply` points DTR at UCP's balanced name, but only if there is one and every replica can use it. If the balancer cuts the connection of the installer during that change, the step is tried up to four times.",
-    fix: "Set 'loadBalancer.ucp'. Its name must be in DNS, since containers do not read the host's /etc/hosts, and in UCP's certificate. Every replica must reach its port, and the balancer must pass TLS through. Then run apply. If DTR does not say which address it uses, run by hand, with UCP's CA in CA: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://NAME:PORT --ucp-ca \"$CA\" --existing-replica-id ID.",
+    why: "DTR checks every login at one address of UCP. If that is a manager's own address, pushes and private pulls fail while that manager is down, although no quorum is lost. `runbook apply` points DTR at the load balancer's name for UCP, but only if the playbook has such a name and every replica can use it. If the load balancer cuts the connection of the installer during that change, the step is tried up to four times.",
+    fix: "Set `loadBalancer.ucp`. Its name must be in UCP's certificate, and in DNS, because containers do not read the host's /etc/hosts. Every replica must reach its port, and the load balancer must pass TLS through. Then run `runbook apply`. If DTR does not report which address it uses, put UCP's CA certificate into the shell variable CA, and run: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://NAME:PORT --ucp-ca \"$CA\" --existing-replica-id ID.",
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   RB1149: {
-    title: "DTR's database reports a notice",
+    title: "DTR's database reports a non-critical problem",
     severity: 'warning',
     why: 'RethinkDB has used swap, cannot write its log, or has an outdated index. All replicas and tables are available, so nothing is refused.',
-    fix: 'For swap, give the host more memory; the notice stays for a while afterwards. For the log, free disk space on that host. For an index, ask the vendor.',
+    fix: 'If RethinkDB has used swap, give the host more memory; the report stays for a while afterwards. If it cannot write its log, free disk space on that host. If an index is outdated, contact the vendor.',
     sources: ['https://rethinkdb.com/docs/system-issues/'],
   },
   RB1126: {
     title: 'DTR checks logins at an address that the playbook does not name',
     severity: 'warning',
     acceptable: true,
-    why: "DTR checks logins at an address that is neither a manager's nor that of 'loadBalancer.ucp'. It may be a balancer that you run yourself, or one that has left the playbook. runbook leaves it so while logins work. Any change of DTR's settings points DTR at one manager, and runbook cannot point it back.",
-    fix: "If the balancer stays, name it as 'loadBalancer.ucp', with `kind: external` if you run it yourself. If it is to go, switch it off in a quiet hour and run `runbook apply`: logins fail until DTR is pointed at a manager.",
+    why: "DTR checks logins at an address that is neither a manager's nor that of 'loadBalancer.ucp'. It may be a load balancer that you run yourself, or one that was removed from the playbook. runbook does not change the address while logins work. Any change of DTR's settings points DTR at one manager, and runbook cannot point it back.",
+    fix: 'To keep that load balancer, declare it as `loadBalancer.ucp`, with `kind: external` if you manage it yourself. To retire it, switch it off at a quiet time and run `runbook apply`. Logins fail until DTR is pointed at a manager.',
   },
 } satisfies HostFindingDocs

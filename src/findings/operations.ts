@@ -1,7 +1,7 @@
 import type { HostFindingDocs } from './doc.ts'
 
 const startEnginesAdvice =
-  '`runbook apply FILE` starts the engines and replicas that are there, reads the hosts again, and shows a second plan for the rest. With saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
+  '`runbook apply FILE` starts Docker and the existing replicas, inspects the hosts again, and shows a second plan for any remaining changes. If you work with saved plans, run `runbook recover power-cut FILE` first, then make the plan.'
 
 /** Help texts for errors of specific operations: cold start, engine upgrade, test push, garbage collection and migration. */
 export const operationsDocs = {
@@ -18,7 +18,7 @@ export const operationsDocs = {
     title: 'Images cannot be pushed because DTR has no licence',
     severity: 'warning',
     why: 'DTR has no licence, so it rejects every push with HTTP 402 ("DTR doesn\'t have a license"). DTR copies its licence from UCP when it is installed.',
-    fix: 'Give the licence file as ucp.license.',
+    fix: 'Set `ucp.license` to the licence file.',
   },
   RB1053: {
     severity: 'error',
@@ -36,15 +36,15 @@ export const operationsDocs = {
   },
   RB1063: {
     severity: 'note',
-    title: 'Garbage collection deletes these blobs',
-    why: "The registry's own collector has listed, without deleting anything, the blobs that no image names: layers of deleted images and of unfinished pushes. Clients go on pushing and deleting until the run, so its list can differ.",
+    title: 'The plan lists the blobs that garbage collection will delete',
+    why: "A dry run of the registry's garbage collector has listed the blobs that no image uses: layers of deleted images and of unfinished pushes. Clients can still push and delete images until the real run, so that run may delete different blobs.",
     fix: 'Nothing needs fixing. Only a backup brings a deleted blob back.',
   },
   RB1064: {
     severity: 'warning',
     title: 'runbook cannot tell what garbage collection will delete',
-    why: `The dry run of the registry's collector failed, or took longer than 25 seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted. Nothing is collected while a member has no registry; it is an error if none has.`,
-    fix: `For the list, run \`garbage-collect --dry-run /run/docker-registry/config.yml\` with the registry's program on its first host.`,
+    why: "The dry run of the registry's garbage collector failed, or took longer than 25 seconds, which is normal for a large storage. The real garbage collection may take hours, and reports what it has deleted. Nothing is collected while the registry is not installed on one of its hosts. If it is installed on none of them, this is an error.",
+    fix: 'To list the blobs that would be deleted, run the registry binary on the first registry host with `garbage-collect --dry-run /run/docker-registry/config.yml`.',
   },
   RB1065: {
     severity: 'note',
@@ -57,7 +57,7 @@ export const operationsDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     title: 'This version of the registry cannot delete untagged manifests safely',
-    why: 'The parts of a multi-platform image have no tags of their own. Before version 3, the collector deletes them although the image has a tag, and the image can no longer be pulled.',
+    why: 'The parts of a multi-platform image have no tags of their own. Before registry version 3, garbage collection with `--untagged` deletes these parts even if the image has a tag, and the image can no longer be pulled.',
     fix: 'Run `runbook collect` without `--untagged`, or upgrade the registry to version 3 with `runbook apply` first.',
   },
   RB1067: {
@@ -85,6 +85,6 @@ export const operationsDocs = {
     blocks: ['migrate'],
     title: 'Clients were already switched to another registry, so this migration is refused',
     why: 'Clients were already switched from DTR to another registry, as recorded in the file /etc/runbook-dtr-moved on the DTR hosts. Copying from DTR again would overwrite newer images with older ones. To switch back, use the same registry names as in that earlier migration.',
-    fix: 'Return to DTR with `migrate back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete the note on its hosts.',
+    fix: 'Return to DTR with `migrate back` and the same `--to`, `--map` and `--keep-name` as in the cutover. If DTR was installed again since, delete /etc/runbook-dtr-moved on its hosts.',
   },
 } satisfies HostFindingDocs

@@ -4,7 +4,7 @@ import type { FindingDocs } from './doc.ts'
 export const registryRulesDocs = {
   RB0310: {
     severity: 'error',
-    title: 'The registry needs UCP',
+    title: 'DTR cannot be installed without UCP',
     why: 'DTR requires UCP: it runs on UCP worker nodes and gets its users and licence from UCP. It cannot be installed on a standalone Docker Engine.',
     fix: 'Add a `ucp` section.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/install/system-requirements.md'],
@@ -12,9 +12,9 @@ export const registryRulesDocs = {
   RB0311: {
     means: 'poorMemberCount',
     severity: 'warning',
-    title: 'Two replicas',
+    title: 'DTR has two replicas, and so tolerates no failure',
     why: 'With two DTR replicas, every write needs both. So the registry survives no failure, and may be slower than with one replica. Use two only temporarily, while growing from one replica to three.',
-    fix: 'Use 1 replica, or 3 to tolerate one failure. `apply` refuses to create this number, but works on a cluster that already has it, as after the loss of a replica. `validate` and `plan --offline` cannot tell, and only warn.',
+    fix: 'Use 1 replica, or 3 to tolerate one failure. `apply` refuses to create a cluster of two replicas, but works on a cluster that already has two, for example after losing a replica. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
@@ -25,7 +25,7 @@ export const registryRulesDocs = {
     severity: 'warning',
     title: 'DTR has an even number of replicas',
     why: 'The DTR database needs more than half of its replicas. Four replicas therefore tolerate only one failure, the same as three. An even number can also split into two equal halves, which is very hard to repair.',
-    fix: 'Use 1, 3, 5 or 7 replicas. `apply` refuses to create this number, but works on a cluster that already has it, as after the loss of a replica. `validate` and `plan --offline` cannot tell, and only warn.',
+    fix: 'Use 1, 3, 5 or 7 replicas. `apply` refuses to create an even number of replicas, but works on a cluster that already has an even number, for example after losing a replica. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
@@ -35,9 +35,9 @@ export const registryRulesDocs = {
   RB0313: {
     means: 'poorMemberCount',
     severity: 'warning',
-    title: 'More than seven replicas',
+    title: 'DTR has more than seven replicas',
     why: 'Every DTR replica adds replication work. The DTR installer recommends at most seven replicas, and larger clusters are not documented.',
-    fix: 'Use at most 7 replicas. `apply` refuses to create more, but works on a cluster that already has this number.',
+    fix: 'Use at most 7 replicas. `apply` refuses to create more, but works on a cluster that already has more.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
   },
   RB0314: {
@@ -60,16 +60,16 @@ export const registryRulesDocs = {
   },
   RB0316: {
     severity: 'note',
-    title: 'Only one replica',
+    title: 'DTR has only one replica',
     why: 'DTR has only one replica. If it fails, the registry is down until it is restored.',
-    fix: 'Three replicas tolerate the loss of one.',
+    fix: 'Use three replicas, so that DTR survives the loss of one.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/index.md'],
   },
   RB0319: {
     severity: 'warning',
     title: 'Most of the DTR replicas are in a single site',
     why: 'If the site with most of the replicas fails, the registry stops and needs an emergency repair.',
-    fix: 'Spread 3 replicas as 1-1-1, 5 as 2-2-1.',
+    fix: 'Spread the replicas over three sites: one per site for 3 replicas, or 2-2-1 for 5.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-cluster.md',
@@ -93,7 +93,7 @@ export const registryRulesDocs = {
     severity: 'warning',
     title: "DTR uses a port that UCP's layer 7 routing (Interlock) also needs",
     why: "When UCP's layer 7 routing is enabled, it publishes ports 8080 and 8443 on every node, which would conflict with the registry.",
-    fix: 'Choose other ports. If layer 7 routing stays off, accept the finding.',
+    fix: 'Choose other ports. If layer 7 routing stays off, accept this warning.',
     acceptable: true,
     sources: ['`docker service ls` of UCP 3.2.5, captured by a user'],
   },
@@ -108,7 +108,7 @@ export const registryRulesDocs = {
     severity: 'error',
     title: 'The playbook has both DTR and the open-source registry',
     why: "A playbook has only one `storage:` section. If DTR and the open-source registry both used it, the garbage collection of each would delete the other's images.",
-    fix: 'Give the open-source registry a playbook of its own.',
+    fix: 'Move the open-source registry into a separate playbook.',
   },
   RB1003: {
     severity: 'error',
@@ -122,7 +122,7 @@ export const registryRulesDocs = {
     isRisk: true,
     title: 'The registry has no TLS certificate',
     why: 'Without a TLS certificate, the registry uses plain HTTP, so passwords and images can be read and changed in transit. Docker refuses such a registry unless it is listed in `insecure-registries`. For a disposable copy, which has no clients, this is a warning.',
-    fix: 'Give it `certificates`; `runbook new certificate` writes a self-signed one. If something in front of it speaks TLS, or the network is trusted, accept the finding.',
+    fix: 'Add `certificates` to the registry; `runbook new certificate` creates a self-signed certificate. If a proxy in front of the registry handles TLS, or the network is trusted, accept this error.',
     acceptable: true,
     sources: ['https://distribution.github.io/distribution/about/insecure/'],
   },
@@ -131,14 +131,14 @@ export const registryRulesDocs = {
     isRisk: true,
     title: 'Anybody may push to the registry',
     why: "The playbook sets no `registry.users`, so anyone who can reach the registry's port can replace and delete images.",
-    fix: 'Add `users` or a `tokenServer`. If the network keeps others out, accept the finding.',
+    fix: 'Add `users` or a `tokenServer`. If the network keeps others out, accept this error.',
     acceptable: true,
   },
   RB1006: {
     severity: 'error',
     title: 'The external URL does not point to the load balancer',
     why: 'Clients connect to the host name and port in the external URL. If the load balancer uses a different name or port, clients bypass it or get a certificate error.',
-    fix: 'Make `registry.externalUrl` and `loadBalancer.registry` match, or delete the URL: it then follows the balancer.',
+    fix: 'Make `registry.externalUrl` and `loadBalancer.registry` match, or delete `registry.externalUrl`, so that it is derived from the load balancer.',
     acceptable: true,
   },
   RB1007: {
@@ -149,9 +149,9 @@ export const registryRulesDocs = {
   },
   RB1008: {
     severity: 'warning',
-    title: 'Mirrors share their storage',
+    title: 'Several registry mirrors share one storage',
     why: "Each registry mirror keeps a list in its storage of when cached images expire. Mirrors that share a storage overwrite each other's lists, so some cached images are never deleted.",
-    fix: 'Delete `storage:`, so that each member keeps copies of its own.',
+    fix: 'Delete `storage:`, so that each mirror keeps its own cache.',
     acceptable: true,
     sources: ['https://github.com/distribution/distribution/issues/3251'],
   },
@@ -166,13 +166,13 @@ export const registryRulesDocs = {
     severity: 'error',
     title: 'The tag of `registry.image` does not match `registry.version`',
     why: 'The tag of `registry.image` and `registry.version` name different versions, so runbook cannot tell which version to run.',
-    fix: 'Make the two agree.',
+    fix: 'Use the same version in the tag of `registry.image` and in `registry.version`.',
   },
   RB1011: {
     severity: 'error',
     title: 'The registry container cannot listen on a port below 1024',
     why: "The registry container uses the host's network and does not run as root. Only root may listen on ports below 1024 there, and Docker cannot grant that right to another user.",
-    fix: 'Use a port from 1024 on. Clients may still use 443: the balancer has that.',
+    fix: 'Use port 1024 or higher. Clients can still connect to port 443 on the load balancer.',
   },
   RB1012: {
     severity: 'error',
@@ -192,7 +192,7 @@ export const registryRulesDocs = {
     severity: 'warning',
     title: 'The mirror may be unable to log in to its upstream registry',
     why: 'A mirror running registry version 2 can only log in through a token server. If the upstream registry requires basic authentication (for example, because it has `users`), the mirror answers every pull with 404.',
-    fix: 'Name an image in `mirrorOf.testImage`: apply then pulls it through each member. For an upstream with basic authentication, use version 3 (`image: registry:3`).',
+    fix: 'Name an image in `mirrorOf.testImage`: `runbook apply` then pulls it through each mirror host as a test. For an upstream with basic authentication, use version 3 (`image: registry:3`).',
     acceptable: true,
   },
   RB1015: {
@@ -200,7 +200,7 @@ export const registryRulesDocs = {
     isRisk: true,
     title: "The mirror lets anyone pull the upstream registry's private images",
     why: 'The mirror uses its own upstream credentials for every client. Without `users` or a `tokenServer`, anyone who can reach the mirror can pull every private image that those credentials can access.',
-    fix: 'Use a login that can read only public images, and accept the finding. Or add `users`.',
+    fix: 'Use a login that can read only public images, and accept this error. Or add `users`.',
     acceptable: true,
     sources: ['https://distribution.github.io/distribution/recipes/mirror/'],
   },

@@ -12,13 +12,13 @@ export const textDocs = {
     severity: 'error',
     title: 'The playbook cannot be read',
     why: 'The playbook path points to a directory, a device, or a file that you have no permission to read.',
-    fix: 'Give a regular file that you may read.',
+    fix: 'Pass the path of a regular file that you have permission to read.',
   },
   RB0103: {
     severity: 'error',
     title: 'The playbook is too big',
     why: 'The file is far larger than any real playbook, so it is probably the wrong file. Even a playbook with 20,000 hosts has only 1.3 MB.',
-    fix: 'Give the playbook, not a log or an archive.',
+    fix: 'Pass the path of the playbook, not of a log or an archive.',
   },
   RB0104: {
     severity: 'error',
@@ -41,9 +41,9 @@ export const textDocs = {
   },
   RB0106: {
     severity: 'error',
-    title: 'Not valid YAML',
+    title: 'The file is not valid YAML',
     why: 'The file is not valid YAML 1.2, so it cannot be parsed reliably.',
-    fix: "Check the line shown and the one above it: indentation, quotes, brackets, a ':' inside a value.",
+    fix: "Check the reported line and the line above it for wrong indentation, unclosed quotes or brackets, or a ':' inside a value.",
   },
   RB0107: {
     severity: 'error',
@@ -59,9 +59,9 @@ export const textDocs = {
   },
   RB0109: {
     severity: 'error',
-    title: 'The same key twice',
+    title: 'A key appears twice in the same YAML map',
     why: 'A key appears twice in the same YAML map. Only one value would be used, and YAML parsers disagree on which.',
-    fix: 'Delete one of them.',
+    fix: 'Delete one of the two keys.',
   },
   RB0110: {
     severity: 'error',
@@ -73,13 +73,13 @@ export const textDocs = {
     severity: 'error',
     title: 'A YAML alias refers to the value that contains it',
     why: 'A YAML alias (`*name`) is used inside the value that it refers to (`&name`), so it would expand endlessly.',
-    fix: 'Write out the value in place of the alias.',
+    fix: 'Replace the alias with the value itself.',
   },
   RB0112: {
     severity: 'error',
     title: 'YAML aliases expand to too many values',
     why: 'A few lines of nested YAML aliases in a playbook can expand to billions of values and exhaust the memory.',
-    fix: 'Write out the values, or share smaller parts.',
+    fix: 'Write out the values instead of using aliases, or use aliases for smaller parts.',
   },
   RB0113: {
     severity: 'error',
@@ -91,13 +91,13 @@ export const textDocs = {
     severity: 'error',
     title: 'An unquoted number would lose its leading or trailing zeros',
     why: 'YAML drops the zeros of unquoted numbers: the version `1.10` is read as 1.1, and the file mode `0644` as 644 (or 420 in YAML 1.1).',
-    fix: 'Quote it if the zero matters; drop the zero if it does not.',
+    fix: 'Quote the number if the zero matters; drop the zero if it does not.',
   },
   RB0116: {
     severity: 'error',
     title: 'The YAML merge key `<<` needs a map as its value',
     why: 'The merge key `<<` copies entries into the current map, so its value must be a map or a list of maps.',
-    fix: 'Give it an alias of a map: `<<: *defaults`.',
+    fix: 'Give the merge key an alias of a map, as in `<<: *defaults`.',
   },
   RB0117: {
     severity: 'error',
@@ -107,7 +107,7 @@ export const textDocs = {
   },
   RB0118: {
     severity: 'error',
-    title: 'Nested too deeply',
+    title: 'The YAML is nested too deeply',
     why: 'The YAML is nested far more deeply than the five or so levels that a playbook needs, which suggests a mistake or a malicious file.',
     fix: 'Look for brackets that are never closed.',
   },
@@ -115,12 +115,12 @@ export const textDocs = {
     severity: 'error',
     title: 'A string contains a NUL character',
     why: 'Commands, environment variables, paths and names end at a NUL character, so the host would receive a truncated value.',
-    fix: 'Delete it (`\\0` or `\\x00` in double quotes). For a file with such bytes, use `file.source`.',
+    fix: 'Delete the NUL character (`\\0` or `\\x00` in double quotes). For a file with such bytes, use `file.source`.',
   },
   RB0121: {
     severity: 'error',
     title: 'A value has the wrong type',
-    why: 'YAML reads an unquoted version as a number instead of a string: `19.03` becomes the number 19.03, and `2.10` becomes 2.1.',
+    why: 'A value in the playbook does not have the type that its key requires. For example, YAML reads an unquoted version as a number instead of a string: `19.03` becomes the number 19.03, and `2.10` becomes 2.1.',
     fix: 'Change the value to the type that the error message names. Put it in quotes to make it a string.',
   },
   RB0122: {
@@ -161,15 +161,15 @@ export const textDocs = {
   },
   RB0129: {
     severity: 'error',
-    title: 'Not a valid name',
+    title: 'A name contains characters that are not allowed',
     why: 'A name in the playbook contains characters that are not allowed. runbook passes names of hosts, users, labels and settings on to other programs, such as Docker, which would reject it.',
     fix: "Use the characters that the message lists. For a host: letters, digits, '_', '-' and '.', with a letter or digit at the beginning and the end.",
   },
   RB0130: {
     severity: 'error',
-    title: 'Unknown playbook format',
+    title: "The playbook's format version is not supported",
     why: 'The number after `runbook:` is the version of the playbook format. This release supports only version 1.',
-    fix: 'Write `runbook: 1`, or use a release that knows the format.',
+    fix: 'Write `runbook: 1`, or use a release of runbook that supports this format version.',
   },
   RB0131: {
     severity: 'error',
@@ -179,26 +179,26 @@ export const textDocs = {
   },
   RB0132: {
     severity: 'error',
-    title: 'The file with the hosts is empty, cut off or of another format',
-    why: 'A command that fails or is interrupted leaves an empty or half-written file behind. runbook does not take such a file for a shorter list of hosts.',
-    fix: 'Write the file again, with `tofu output -json`, `terraform output -json` or `ansible-inventory --list`.',
+    title: 'The `hostsFrom` file is empty, truncated or in an unknown format',
+    why: 'If the command that generates the `hostsFrom` file fails or is interrupted, it leaves an empty or half-written file. runbook refuses such a file, instead of treating it as a shorter list of hosts.',
+    fix: 'Generate the `hostsFrom` file again, with `tofu output -json`, `terraform output -json` or `ansible-inventory --list`.',
   },
   RB0133: {
     severity: 'error',
-    title: 'An output, a group or a host of the file cannot be used',
-    why: 'Each output or group that `hostsFrom` names must have at least one host, and each host a valid name and address. A sensitive output is refused, and so is a token that cannot be a host name, because plans show addresses.',
-    fix: 'Correct the key that the message names in the Terraform configuration or the inventory, and write the file again.',
+    title: 'The `hostsFrom` file has an unusable Terraform output, group or host',
+    why: 'Each Terraform output or Ansible group that `hostsFrom` names must have at least one host, and each host must have a valid name and address. Plans show addresses, so runbook refuses an output that is marked sensitive, and a value that looks like a secret token instead of a host name.',
+    fix: 'In the Terraform configuration or the Ansible inventory, correct the key that the message names. Then generate the `hostsFrom` file again.',
   },
   RB0134: {
     severity: 'warning',
-    title: "Ansible's options for ssh are not used",
-    why: 'The inventory reaches a host through a proxy or with another configuration file. runbook does not read these options, so it may not reach the host.',
+    title: 'runbook ignores the SSH options in the Ansible inventory',
+    why: 'The Ansible inventory connects to a host through an SSH proxy, or with a custom SSH configuration file. runbook does not read these options, so it may not reach the host.',
     fix: 'Name a host of the playbook in the variable `runbook_jump`. Or move the options to `~/.ssh/config`, which both tools read.',
   },
   RB0135: {
     severity: 'warning',
-    title: 'An address in the file with the hosts looks like a token',
-    why: 'The value could be a host name, so runbook uses it. If it is a secret, plans and journals will show it.',
-    fix: 'Name the output or group that has the addresses. If the value is an address, nothing needs to be done.',
+    title: 'An address in the `hostsFrom` file looks like a secret token',
+    why: 'An address in the `hostsFrom` file looks like a secret token. It could also be a host name, so runbook uses it. If it is a secret, plans and journals will show it.',
+    fix: 'Point `hostsFrom` at the Terraform output or Ansible group that has the addresses. If the value really is an address, no action is needed.',
   },
 } satisfies FindingDocs
