@@ -114,7 +114,7 @@ describe.skipIf(reason !== undefined)('any one manager or replica of dtr-ha.yml 
     await awaitWholeCluster()
     const planned = await site.done('plan', example)
     expect(planned).toMatch(
-      /interrupts.*requests that reach a replica[^]*check logins with UCP at ucp.lab:8443/,
+      /interrupts.*requests that reach a replica[^]*logins at UCP's load balancer \(ucp.lab:8443\)/,
     )
     const { pulls } = await pullEverySecond(site.lab, 'w1', () => site.done('apply', example, '--yes'))
     console.info(planned, tell('the logins moved', pulls))

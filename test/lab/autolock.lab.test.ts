@@ -126,7 +126,7 @@ describe.skipIf(reason !== undefined)('managers that lock themselves, on real en
     expect(await stateOf('w1')).toBe('pending')
     writePlaybook(lab, directory, { ...options, workers: ['w1'], spare: [] })
     const plan = await done('apply', 'lab.yml', '--dry-run')
-    expect(plan.replaceAll(/\s+/g, ' ')).toContain('after ending its last attempt')
+    expect(plan.replaceAll(/\s+/g, ' ')).toContain('after cancelling its failed join')
     await done('apply', 'lab.yml', '--yes')
     expect(await stateOf('w1')).toBe('active')
     await w1.exec(`iptables -D OUTPUT -p tcp -d ${m3} --dport 2377 -j DROP`)

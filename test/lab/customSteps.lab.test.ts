@@ -161,8 +161,8 @@ describe.skipIf(reason !== undefined)('custom steps on a swarm behind two balanc
   test("the library's hardening, with the ports that the plan names", async () => {
     const hardening = { uses: 'library/hardening.steps.yml', hosts: MANAGERS }
     const warned = await plan(hardening)
-    expect(warned).toContain('blocks 2377/tcp, 7946/tcp, 4789/udp, 7946/udp, and so cuts off the swarm')
-    expect(warned).toContain('and so cuts off the load balancers')
+    expect(warned).toContain('blocks 2377/tcp, 7946/tcp, 4789/udp, 7946/udp, which cuts off the swarm')
+    expect(warned).toContain('which cuts off the load balancers')
     const ports = [...warned.matchAll(/firewall: \{ ports: \[([^\]]+)\]/g)].flatMap(([, list = '']) =>
       list.split(', '),
     )

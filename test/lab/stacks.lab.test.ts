@@ -212,8 +212,8 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     )
     await site.done('apply', site.file, '--yes')
     site.set('swarm.nodes', { w1: { availability: 'drain' } })
-    expect((await plan()).match(/service \w+ of stack shop has no place: \w+ is drained/g)).toEqual([
-      'service web of stack shop has no place: w1 is drained',
+    expect((await plan()).match(/service \w+ of stack shop has no suitable node: \w+ is drained/g)).toEqual([
+      'service web of stack shop has no suitable node: w1 is drained',
     ])
     site.remove('swarm.nodes')
 

@@ -19,7 +19,7 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 
 /** Each image adds some 15 files and folders, which every comparison reads through the lab's slow stand-in for NFS. */
 const PUSHES_PER_SECOND = 2
-const LAST_COPY = /\] Copy the rest/
+const LAST_COPY = /\] Copy the remaining files/
 const SWITCH = /\] Move the registry to/
 
 describe.skipIf(reason !== undefined)("DTR's images move to another storage while a client pushes", () => {

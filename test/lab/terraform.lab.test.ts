@@ -104,7 +104,7 @@ describe.skipIf(reason !== undefined)(
       )
       const [now, before] = [lab.host('w1').address, lab.host('w2').address]
       expect(await followPage({ w2: 'w1' })).toContain(
-        `w2 counts as a replaced machine: its address is now ${now}, and the swarm knows it at ${before}`,
+        `w2 is treated as a replaced machine: its address is now ${now}, but the swarm still has ${before}`,
       )
       expect(await listNodes()).toEqual(['m1 Ready', 'w2 Ready'])
       expect(await type('runbook plan --detailed-exitcode')).not.toContain('RB0247')

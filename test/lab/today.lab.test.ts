@@ -119,7 +119,7 @@ describe.skipIf(reason !== undefined)('bare Debian 13 with firewalld in two zone
       { name: 'Close', hosts: ['lb1'], firewall: { ports: [443], zone: 'internal', state: 'absent' } },
     ])
     expect(await plan(closing).finally(() => closing.discard())).toContain(
-      'blocks 443/tcp, and so cuts off the clients',
+      'blocks 443/tcp, which cuts off the clients',
     )
   })
 

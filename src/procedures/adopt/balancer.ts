@@ -33,7 +33,7 @@ export function draftBalancerSection(
   if (foreign.length > 0) {
     todo(
       ['loadBalancer'],
-      `loadBalancer: no HAProxy configuration written by runbook was found on ${foreign.join(', ')}. Add this section if runbook may replace the balancer's configuration, or use kind external with commands that add and remove servers.`,
+      `loadBalancer: no HAProxy configuration written by runbook was found on ${foreign.join(', ')}. Add this section if runbook may replace the load balancer's configuration, or use kind external with commands that add and remove servers.`,
     )
     return undefined
   }

@@ -42,8 +42,8 @@ export function draftStacks(
       return
     }
     const reason = file
-      ? `${candidates.map(({ path }) => path).join(' and ')} fit alike`
-      : 'no Compose file here has just these services'
+      ? `${candidates.map(({ path }) => path).join(' and ')} match equally well`
+      : 'no Compose file here has exactly these services'
     todo(
       ['stacks'],
       `stack ${stack} runs (${Object.keys(images).join(', ')}), and is left alone: ${reason}. To take it over, add its Compose file: stacks: { ${stack}: { files: [compose.yml] } }. The plan then shows which tasks would restart.`,

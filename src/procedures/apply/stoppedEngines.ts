@@ -45,9 +45,9 @@ export function checkNoStoppedHostWouldReviveOldState(topology: Topology, facts:
   const hosts = topology.docker.hosts.filter(host => hostsWithOldState.includes(host))
   if (hosts.length === 0) return []
   const isInPlaybook = ({ id }: LeftoverReplica) => topology.dtr?.replicas.some(replica => replica.id === id)
-  const message = `the cluster has gone on without ${hosts.join(', ')}, and starting Docker Engine there would bring back the old state`
+  const message = `the cluster has continued without ${hosts.join(', ')}, and starting Docker Engine there would bring back the old state`
   const command = oldReplicas.every(isInPlaybook) ? 'recover site-rejoin FILE' : 'apply FILE --prune'
-  const help = `keep Docker stopped there; once the rest runs, \`runbook ${command}\` deletes the old state, one host at a time`
+  const help = `keep Docker stopped there; once the other hosts are running, \`runbook ${command}\` deletes the old state, one host at a time`
   return [createFinding('RB1127', ['docker'], message, help)]
 }
 

@@ -18,7 +18,7 @@ const MOVE_DATA =
  * @param effect a sentence to append, such as "This plan replaces that task"
  */
 export function warnOfAnonymousData({ stack, service, path, host }: AnonymousData, effect?: string): Finding {
-  const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${effect ? `. ${effect}` : ''}`
+  const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: that data is not backed up, and any restart or release loses it${effect ? `. ${effect}` : ''}`
   return { ...createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA), severity: 'warning' }
 }
 
@@ -59,7 +59,7 @@ export function checkServicesCanStop(
     names.includes(service),
   )
   return endangered.map(({ stack, service, path, host }) => {
-    const message = `service ${service} would be stopped, and would start again without ${path}, which lies in an anonymous volume on ${host}`
+    const message = `service ${service} would be stopped, and would start again without ${path}, which is in an anonymous volume on ${host}`
     return createFinding('RB1451', ['stacks', stack], message, MOVE_DATA)
   })
 }

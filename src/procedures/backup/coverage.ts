@@ -14,7 +14,7 @@ function reportVolume(volume: Volume): Finding {
   const { name, key, stack, whyNotLocal } = volume
   const decision = whyNotLocal ? 'elsewhere: WHERE' : 'copy: true'
   const others = whyNotLocal ? '' : "'database: KIND' for a database, 'elsewhere: WHERE', or "
-  const help = `add '${key}: { ${decision} }' under stacks.${stack.name}.volumes; instead of that decision, you can write ${others}'disposable: true'`
+  const help = `add '${key}: { ${decision} }' under stacks.${stack.name}.volumes; alternatively, write ${others}'disposable: true'`
   return createFinding('RB0526', getVolumePlaybookPath(volume), `no backup has volume ${name}`, help)
 }
 

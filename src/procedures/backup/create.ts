@@ -207,7 +207,7 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     .join(', ')
   return buildStepForBackupPart(backup, 'swarm', host, {
     kind: 'backup.swarm',
-    title: `Archive the swarm's state on ${host}, with its engine stopped`,
+    title: `Stop Docker and archive the swarm's state on ${host}`,
     ...(services !== '' && {
       interrupts: [`${services} on ${host}`],
       notes: ['with `backup.stopEngine: false`, no engine stops'],
@@ -248,7 +248,7 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
   const version = backupSet.versions.ucp === '' ? ucp.version : backupSet.versions.ucp
   const common = {
     kind: 'backup.ucp',
-    title: `Let UCP ${version} make its own backup on ${host}`,
+    title: `Back up UCP ${version} on ${host}`,
     requires: [buildUcpHealthyCheck(ucp, host), { ...bootstrapperQuery(host), is: null }],
     takes: { p50Seconds: 120, p90Seconds: 900 },
   } as const
@@ -327,7 +327,7 @@ function buildBackUpDtrMetadataStep(
   const { host } = replica
   return buildStepForBackupPart(backup, 'dtr', host, {
     kind: 'backup.dtr',
-    title: `Archive the registry's metadata through replica ${replica.id} on ${host}`,
+    title: `Archive DTR's metadata on ${host}`,
     requires: [
       buildUcpHealthyCheck(dtrSource.ucp, run.manager),
       ...buildReplicaMinVersionChecks(dtrSource, replica, dtr.version),
@@ -366,7 +366,7 @@ function buildBackUpImagesStep(
     kind: 'backup.images',
     title: restic
       ? `Send the new images from ${host} to the restic repository`
-      : `Archive the images as ${host} sees them`,
+      : `Archive the images on ${host}`,
     run: [{ exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }, ...buildUploadArchiveOps(backup, 'images')],
     takes: { p50Seconds: 600, p90Seconds: 7200 },
   })

@@ -36,7 +36,7 @@ export function planServiceBackup(topology: Topology, facts: Facts, target: Back
       const why =
         explainMissingServiceData(service, facts) ?? explainDisagreement(compareClusters(service, facts))
       const message = `${service.name} cannot be backed up: it ${why ?? 'has no healthy member'}`
-      return createFinding('RB1425', service.path, message, '`runbook status FILE` says what to do')
+      return createFinding('RB1425', service.path, message, 'run `runbook status FILE` for the next step')
     }),
   }
 }

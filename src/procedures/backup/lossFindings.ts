@@ -5,12 +5,12 @@ import type { ImageLoss } from '../../products/inventory/lossNote.ts'
 const nameLostPart = ({ part }: Loss): string => (part === 'cluster' ? part : 'registry')
 
 export function describeImageLoss({ symptom, since, markedSet }: ImageLoss): string {
-  const mark = markedSet === undefined ? '' : `; backup set ${markedSet} is marked`
+  const mark = markedSet === undefined ? '' : `; this is recorded in backup ${markedSet}`
   return `${symptom} (first seen ${since.slice(0, 16).replace('T', ' ')} UTC${mark})`
 }
 
 export function warnOfLostImages(loss: ImageLoss): Finding {
-  const help = '`runbook status FILE` says whether they are still missing, and how to bring them back'
+  const help = '`runbook status FILE` shows whether they are still missing, and how to restore them'
   return createFinding('RB1122', ['storage'], `images were lost: ${describeImageLoss(loss)}`, help)
 }
 
@@ -21,7 +21,7 @@ export function warnOfInstallAfterReset(loss: Loss, backupName: string): Finding
     severity: 'warning',
     path: ['backup'],
     message: `${symptom}, ${loss.isStorageEmptied ? 'although `runbook reset` left it alone' : 'because `runbook reset` removed it'}. apply makes a new, empty ${nameLostPart(loss)}`,
-    help: `to bring back the old one instead, run \`runbook restore FILE --backup ${backupName}\``,
+    help: `to restore it instead, run \`runbook restore FILE --backup ${backupName}\``,
   }
 }
 

@@ -144,8 +144,8 @@ export function checkRegistryBackup(topology: Topology, facts: Facts): readonly 
   const isStillInBucket = /^(bucket|container) /.test(locationInUse)
   if (getStorageFolder(storage) !== undefined) {
     if (!isStillInBucket || source?.images.kind !== 'copy') return []
-    const message = `the images cannot be copied, since the members still serve them from ${locationInUse}`
-    const help = "apply the edit of 'storage' first, or take it back"
+    const message = `the images cannot be copied, since the registry still serves them from ${locationInUse}`
+    const help = "apply the change of 'storage' first, or revert it"
     return [createFinding('RB0521', ['storage'], message, help)]
   }
   const kind = backup?.images?.kind

@@ -20,7 +20,7 @@ export function listRepositoryDiskQueries(topology: Topology) {
 export function checkRepositoryDisk(topology: Topology, facts: Facts): readonly Finding[] {
   const shared = listRepositoryDiskQueries(topology).filter(query => lookUpAnswer(query, facts))
   if (shared.length === 0) return []
-  const message = `the restic repository is on a disk of ${shared.map(({ host }) => host).join(', ')} that it should protect`
+  const message = `the restic repository shares a disk on ${shared.map(({ host }) => host).join(', ')} with the data that it backs up`
   const help =
     'move its folder to other storage, and mount that at the same path; or name a repository on another machine'
   return [createFinding(REPOSITORY_ON_SAME_DISK, ['backup', 'restic', 'repository'], message, help)]

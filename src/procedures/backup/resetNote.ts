@@ -17,7 +17,7 @@ export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
     ...stepDefaults,
     id: `backup.reset@${host}`,
     kind: 'backup.reset',
-    title: `Note on ${host} that the cluster was removed on purpose`,
+    title: `Record on ${host} that the cluster was removed on purpose`,
     section: 'Backup',
     host,
     needs: after,

@@ -115,7 +115,7 @@ export function checkResticCanRun(
   const isBackupInRestic = hosts.length > 0
   if (isBackupInRestic && !topology.backup?.restic) {
     const message = 'the backup has its data in a restic repository, and the playbook names none'
-    const help = "add 'backup.restic', as the playbook in the backup's papers.tar has it"
+    const help = "add 'backup.restic'; copy it from the playbook in the backup's papers.tar"
     return [createFinding('RB0571', ['backup'], message, help)]
   }
   const installations = hosts.map(host => chooseInstallation(topology, facts, host))
@@ -151,7 +151,7 @@ function chooseInstallation({ backup, bundle }: Topology, facts: Facts, host: Ho
   }
   const bundled = bundle?.packages.find(one => one.engine === BUNDLED_RESTIC && one.sha256 === sha256)
   const local = 'file' in program ? program : bundled
-  if (!local) return refuse('the bundle lacks it', BUNDLE_HELP)
+  if (!local) return refuse('the bundle does not contain it', BUNDLE_HELP)
   if (local.bytes === undefined)
     return refuse(`${local.file} is not there`, 'put that file beside the playbook')
   const send = {

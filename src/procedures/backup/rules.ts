@@ -31,7 +31,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
     findings.push(createFinding('RB0521', ['backup', 'images', 'copy'], message, help))
   }
   if (passphrase !== undefined && ucp && !isVersionAtLeast(ucp.version, '3.2.0')) {
-    const message = `UCP ${ucp.version} takes a passphrase on its command line only`
+    const message = `UCP ${ucp.version} accepts a passphrase only on its command line`
     const help = 'delete backup.passphrase and use backup.encrypt'
     findings.push(createFinding('RB0522', ['backup', 'passphrase'], message, help))
   }
@@ -41,7 +41,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
   }
   if (!backup.omitsRaftLog) findings.push(...warnOfQuorumLoss(managers?.length ?? 0))
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true) {
-    const message = `'${swarmHost}' is no manager`
+    const message = `'${swarmHost}' is not a manager`
     const help = `name one of ${getClusterSectionName(topology)}.managers`
     findings.push(createFinding('RB0525', ['backup', 'swarmHost'], message, help))
   }

@@ -66,8 +66,8 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
         )
       return fragile.map(({ name, isRevived }) => {
         const help = isRevived
-          ? 'runbook starts its ended tasks again. The swarm does so itself with `restart_policy: { condition: any }`'
-          : 'its update is not finished, so its tasks on that host stay down: finish the release or roll it back first'
+          ? "runbook restarts the service's stopped tasks. With `restart_policy: { condition: any }`, the swarm does so itself"
+          : "the service's update is not finished, so its tasks on that host stay down: finish the release or roll it back first"
         return warn(`the swarm may not restart service ${name} of stack ${spec.name}`, help)
       })
     }),

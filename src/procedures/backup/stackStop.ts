@@ -140,7 +140,7 @@ function buildTestStoreStep(
     ...stepDefaults,
     id: `backup.testStore@${manager}:${name}`,
     kind: 'backup.testStore',
-    title: `Test the store before stack ${name} is stopped`,
+    title: `Test the backup store before stack ${name} is stopped`,
     section: 'Backup',
     host: manager,
     needs: [],

@@ -69,13 +69,15 @@ export function warnOfUndeclaredObjects(
     !isBeforeFirstQuery(facts) &&
     lookUpAnswer(swarmObjectsQuery(manager), facts) === undefined
   ) {
-    const message = `${manager} has not listed the swarm's objects, so a new swarm would get none of those that were made by hand`
+    const message = `${manager} could not list the swarm's objects, so a restore into a new swarm would miss all manually created objects`
     return [{ ...createFinding('RB0592', ['backup'], message, 'make another backup'), isRisk: true }]
   }
   const undeclared = listObjectsOnlyInRaftLog(backupSet)
   if (undeclared.length === 0) return []
   const message = `on machines with other addresses, a restore would not bring back ${undeclared.join(', ')}`
-  return [createFinding('RB0592', ['backup'], message, 'declare that in the playbook, or accept RB0592')]
+  return [
+    createFinding('RB0592', ['backup'], message, 'declare these objects in the playbook, or accept RB0592'),
+  ]
 }
 
 export function listKeptValueQueries({ stacks = [] }: Topology, manager: HostName) {

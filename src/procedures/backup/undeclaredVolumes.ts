@@ -41,7 +41,7 @@ export function checkUndeclaredVolumes(topology: Topology, facts: Facts): readon
         stack === ''
           ? ''
           : `. If the playbook once had stack ${stack}, \`runbook apply FILE --prune\` removes it`
-      const help = `declare the service under 'stacks', with a decision for that volume; or add '{ code: RB0527, volume: ${volume}, reason: WHY }' under 'accept'${ofFormerStack}`
+      const help = `declare the service and its volume under 'stacks'; or add '{ code: RB0527, volume: ${volume}, reason: WHY }' under 'accept'${ofFormerStack}`
       return { ...createFinding('RB0527', ['backup'], message, help), data: { volume, host } }
     })
 }

@@ -47,7 +47,7 @@ export function buildVerifyBackupStep(backup: BackupContext): Step {
     ...stepDefaults,
     id: `backup.verify@${manager}`,
     kind: 'backup.verify',
-    title: `Read ${backupSet.restic ? 'the files' : 'all'} of backup ${backupSet.set} back, and mark it complete`,
+    title: `Verify ${backupSet.restic ? 'the files' : 'all'} of backup ${backupSet.set}, and mark it complete`,
     section: 'Backup',
     host: manager,
     needs: [],

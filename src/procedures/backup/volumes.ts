@@ -112,14 +112,14 @@ function chooseSource(topology: Topology, facts: Facts, located: Located): Sourc
   const { volume, runsOn, record } = located
   const refuse = (why: string): Finding => {
     const message = `volume ${volume.name} cannot be backed up: ${why}`
-    const help = '`runbook status FILE` says what to do'
+    const help = 'run `runbook status FILE` for the next step'
     return createFinding('RB1445', getVolumePlaybookPath(volume), message, help)
   }
   const isDump = isDumped(volume.decision)
-  if (located.is === 'unknown') return refuse('no manager says where it lies')
+  if (located.is === 'unknown') return refuse('no manager reports which node has it')
   if (located.is === 'stranded')
-    return refuse(`it lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`)
-  if (located.is === 'spread' && !isDump) return refuse('several nodes have a copy of their own')
+    return refuse(`it is on ${located.host}, but its service runs on ${runsOn.join(', ')}`)
+  if (located.is === 'spread' && !isDump) return refuse('several nodes each have their own copy')
   const host = runsOn[0] ?? ('host' in located ? located.host : undefined)
   const copy = host === undefined ? null : findCopy(topology, facts, volume, host)
   if (copy === undefined) return refuse(`${host ?? ''} does not answer`)
@@ -211,7 +211,7 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
       ...stepDefaults,
       id: `volume.record@${manager}`,
       kind: 'volume.record',
-      title: 'Record where the volumes lie',
+      title: 'Record which node has each volume',
       section: 'Backup',
       host: manager,
       needs: [],

@@ -288,11 +288,13 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
   }
   const changes = pending
     .filter(step => getEffects(step).changes && !isAboutBrokenMember(step))
-    .map(step => `this stage would change the ${getEffects(step).changes} of a healthy member: ${step.title}`)
+    .map(
+      step => `this repair would change the ${getEffects(step).changes} of a healthy member: ${step.title}`,
+    )
   const quorumLosses = findQuorumBreakingSteps(plan, facts).map(
     ({ step, groups }) =>
       `${step} would cost ${groups.map(({ quorum }) => quorum.name).join(', ')} the quorum`,
   )
-  const help = 'take the edit out of the playbook until the repair is done, or carry it out with apply'
+  const help = "revert the playbook's change until the repair is done, or apply the change first"
   return [...changes, ...quorumLosses].map(message => createFinding('RB1289', [], message, help))
 }

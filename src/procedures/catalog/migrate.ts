@@ -13,16 +13,16 @@ const migrationKinds: readonly KindDoc[] = [
   {
     kind: 'migrate.note',
     title: "Record on DTR's hosts that clients have switched to the new registry",
-    when: '`runbook migrate cutover FILE --to URL`, or `migrate back`, before clients change sides.',
+    when: '`runbook migrate cutover FILE --to URL`, or `migrate back`, before clients are switched.',
     does: `Records in the file ${CUTOVER_MARKER_PATH} that clients have switched to the new registry. While this file exists, runbook refuses to copy images from DTR to that registry (RB1250).`,
     care: 'A rollback stops here, because clients may push to the other registry from now on.',
   },
   {
     kind: 'migrate.arrive',
     title: "Wait until DTR's host name points to the target registry",
-    when: "In a cutover or on the way back, if clients keep DTR's name.",
+    when: "In `migrate cutover` or `migrate back`, if clients keep using DTR's host name.",
     does: "Waits until DTR's host name leads to the expected registry, as seen from every Docker host. If runbook does not manage your load balancer, you must change DNS or the load balancer yourself during this step.",
-    care: 'Waits for an hour, and `runbook resume` for another. Clients that still reach DTR after a cutover can pull, but not push.',
+    care: 'Waits up to an hour; `runbook resume` waits another hour. Clients that still reach DTR after a cutover can pull, but not push.',
   },
   {
     kind: 'migrate.clear',

@@ -40,7 +40,7 @@ export function planColdStart(topology: Topology, service: CustomService, facts:
   const { position = '', bootstrap = '' } = first.commands
   const step = buildServiceStep(service, first.host, {
     kind: 'service.bootstrap',
-    title: `Start ${name} on all members, the one with the newest data first`,
+    title: `Start ${name} on all members, beginning with the newest data`,
     notes: [
       `each is stopped, and measured by: ${position}`,
       `the first is started by: ${withoutStrictness(bootstrap)}`,
@@ -63,6 +63,6 @@ export function checkColdStart(service: CustomService, facts: Facts): readonly F
   if (diagnoseColdStart(service, facts) !== 'awaitsAnswers') return []
   const hosts = listWanted(readServiceMembers(service, facts), 'silent').join(', ')
   const message = `${service.name} cannot be started without ${hosts}, where the newest data may be`
-  const help = `bring ${hosts} back. If that cannot be done, edit the hosts of ${service.name}, and lose what was only there`
+  const help = `bring ${hosts} back. If that is impossible, edit the hosts of ${service.name}; any data that was only there is then lost`
   return [createFinding('RB1431', service.path, message, help)]
 }

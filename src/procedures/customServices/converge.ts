@@ -175,7 +175,7 @@ function checkMemberListIsReadable(service: CustomService, facts: Facts): readon
   if (!healthy || !hasCommand(service, 'members.list')) return []
   const isListReadable = diagnoseMembership(service, facts) !== undefined
   if (isListReadable) return []
-  const message = `${service.name} could not tell its members, so none is added or removed`
+  const message = `${service.name} could not list its members, so no member is added or removed`
   const help = `on ${healthy.host}, 'members.list' must print only names or addresses, as the playbook has them`
   return [createFinding('RB1422', service.path, message, help, healthy.host)]
 }

@@ -40,7 +40,7 @@ export function planRecordingClusterId(
   const recordId = buildRecordClusterIdOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
   const step = buildServiceStep(service, member.host, {
     kind: 'service.note',
-    title: `Note on ${member.host} which cluster ${service.name} is`,
+    title: `Record the cluster id of ${service.name} on ${member.host}`,
     run: [{ await: hasId, withinSeconds: service.withinSeconds }, recordId],
     goal: [{ ...identityQuery(service, member), is: { isNoted: true, ...(id !== undefined && { id }) } }],
     undo: NO_UNDO,

@@ -162,10 +162,12 @@ export function explainInconclusiveCommand(
     return "runs without data: 'identity' prints nothing"
   const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
   if (!hasClusterId && !isClusterIdYetToBeCreated(service, member, facts))
-    return "could not tell its cluster: 'identity' fails, or prints nothing"
+    return "could not report its cluster id: 'identity' fails, or prints nothing"
   const leaderQuery = listCommandResultQueries(service, 'leader').find(({ host }) => host === member.host)
   const reply = leaderQuery && lookUpAnswer(leaderQuery, facts)
-  return reply?.passes === null ? `could not tell whether it leads: 'leader' ${reply.why ?? ''}` : undefined
+  return reply?.passes === null
+    ? `could not report whether it is the leader: 'leader' ${reply.why ?? ''}`
+    : undefined
 }
 
 /**
@@ -206,7 +208,10 @@ function findUnexplainedFault(
     return { text: `the member on ${host} ${whyUnknown}`, help: `correct the command, or repair ${host}` }
   const refusal = explainWhyClientsAreRefused(service, member, facts)
   if (refusal !== undefined)
-    return { text: `the member on ${host} ${refusal}`, help: `correct the setting that has reached ${host}` }
+    return {
+      text: `the member on ${host} ${refusal}`,
+      help: `correct the setting that was applied to ${host}`,
+    }
   const isYetToJoin = diagnoseMembership(service, facts)?.newcomers.includes(member)
   if (isYetToJoin || diagnoseColdStart(service, facts) === 'due') return undefined
   const health = lookUpAnswer(healthQuery(service, member), facts)

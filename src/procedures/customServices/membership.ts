@@ -187,7 +187,7 @@ function refuseNewcomer(
   { host }: ServiceMember,
   membersToPrune: readonly FormerMember[],
 ) {
-  const message = `${service.name} would have no quorum between the addition of ${host} and its start`
+  const message = `${service.name} would have no quorum from when ${host} is added until that member has started`
   const namesToPrune = membersToPrune.map(({ host: knownHost, word: listedName }) => knownHost ?? listedName)
   const help =
     namesToPrune.length > 0

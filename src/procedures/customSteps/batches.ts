@@ -19,10 +19,14 @@ function computeBatchSize(countOrPercentage: StepSpec['atOnce'], hostCount: numb
 
 export function goesLast({ last = 'false', atOnce, forEach }: StepSpec, read: ValueReader): boolean {
   if (atOnce === undefined || forEach !== undefined)
-    throw invalidKeys(['last'], "'last' goes with 'atOnce', on a group without 'forEach'")
+    throw invalidKeys(['last'], "'last' requires 'atOnce', on a group without 'forEach'")
   if (read.deferConditionToRunTime(last, ['last']) === undefined) return read.condition(last, ['last'])
   const help = "read it under 'facts', without 'after'"
-  throw invalidKeys(['last'], "a plan has to know its order, and 'last' uses a value of the run", help)
+  throw invalidKeys(
+    ['last'],
+    "'last' uses a runtime value, but the order of hosts must be known for the plan",
+    help,
+  )
 }
 
 /** Returns a number that is lower for hosts whose turn comes earlier. */

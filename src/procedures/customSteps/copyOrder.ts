@@ -29,7 +29,7 @@ export function orderCopiesWithSourceHosts(stretch: Stretch, graph: StepGraph): 
       return [tryToOrder(earlier, copy, graph), tryToOrder(copy, later, graph)].every(Boolean)
     })
     if (hasKeptPlace.every(Boolean)) continue
-    const message = `'${name}' cannot keep its place among the steps of its source host, because members go down one at a time`
+    const message = `'${name}' cannot keep its order among the steps of its source host, because members are restarted one at a time`
     findings.push(createFinding('RB1255', path, message, 'copy the file before the stop, or after the start'))
   }
   return findings

@@ -8,7 +8,7 @@ import type { Expansion } from './expansion.ts'
 const WORDINGS = {
   comparedSecret: {
     code: 'RB0967',
-    problem: 'compares a secret while the plan is made, which does not read it for that',
+    problem: 'compares a secret during planning, when secrets are not read',
     help: "compare it in a step's 'when' or in an 'assert', or pass it in 'env' to a command",
   },
   wordAsBoolean: {

@@ -160,7 +160,7 @@ export function validateDrain({ spec, path, groups }: StepEntry, topology: Topol
   const isHaproxy =
     typeof drain === 'object' ? drain.haproxy : drain && topology.loadBalancer?.kind === 'haproxy'
   if (spec.drainSeconds !== undefined && !isHaproxy) {
-    const message = "'drainSeconds' goes with a 'drain' of HAProxy"
+    const message = "'drainSeconds' requires a 'drain' that uses HAProxy"
     return [createFinding('RB0903', [...path, 'drainSeconds'], message, "begin the group with a 'waitFor'")]
   }
   if (drain === undefined) return warnIfGroupLacksDrain({ spec, path, groups }, topology)
@@ -170,22 +170,22 @@ export function validateDrain({ spec, path, groups }: StepEntry, topology: Topol
   ]
   if (drain === true && !spec.hosts.some(host => isPoolMember(topology, host)))
     return reject(
-      `none of the hosts of '${name}' stands behind a 'loadBalancer' of this playbook`,
-      'for another balancer write { on: [HOST], haproxy: BACKEND }',
+      `none of the hosts of '${name}' is behind a 'loadBalancer' of this playbook`,
+      'for another load balancer, write { on: [HOST], haproxy: BACKEND }',
     )
   if (!hasExactlyOneDrainMethod(drain))
     return reject(
-      "'drain' has either 'haproxy', or 'out' and 'back'",
-      'haproxy: the backend that has the hosts; out and back: commands that run on the balancer',
+      "'drain' needs either 'haproxy', or both 'out' and 'back'",
+      'haproxy: the backend that contains the hosts; out and back: commands that run on the load balancer',
     )
   if ([...groups, spec].some(({ continueAfterRescue }) => continueAfterRescue))
     return reject(
-      "'drain' and 'continueAfterRescue' do not go together: a host could get clients before its rescue",
+      "'drain' cannot be combined with 'continueAfterRescue': a host could get clients before its rescue has run",
       "put the group with 'rescue' inside the one with 'drain'",
     )
   if ([...groups, spec].every(({ forEach }) => forEach === undefined)) return []
   return reject(
-    "'drain' and 'forEach' do not go together: each host would leave the balancer for each item",
+    "'drain' cannot be combined with 'forEach': each host would be drained once for each item",
     "put the loop into a group inside the one with 'drain'",
   )
 }
@@ -261,11 +261,11 @@ function buildUndrainStep(target: DrainTarget): Step {
 function describeBalancer({ drain, topology }: DrainTarget): string {
   if (drain === true) {
     const { loadBalancer: managed } = topology
-    return `the balancer on ${managed?.kind === 'external' ? managed.host : (managed?.hosts ?? []).join(', ')}`
+    return `the load balancer on ${managed?.kind === 'external' ? managed.host : (managed?.hosts ?? []).join(', ')}`
   }
   const balancerHosts = drain.on.filter(host => topology.hosts[host] !== undefined).join(', ')
   return drain.haproxy === undefined
-    ? `the balancer on ${balancerHosts}`
+    ? `the load balancer on ${balancerHosts}`
     : `${drain.haproxy} on ${balancerHosts}`
 }
 

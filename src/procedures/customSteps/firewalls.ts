@@ -184,7 +184,7 @@ export function checkFirewalldZone(topology: Topology, context: ForecastContext)
   const address = topology.hosts[step.host]?.address ?? step.host
   const zone = findZone(zones, address, rules[0]?.from.split('/')[0])
   if (zone === zones.routeZone) return []
-  const message = `firewalld gets ${rules.map(({ port }) => port).join(', ')} in zone ${zones.routeZone}, that of the default route, but connections to ${address} arrive in zone ${zone}`
+  const message = `this step opens ${rules.map(({ port }) => port).join(', ')} in firewalld's zone ${zones.routeZone}, the zone of the default route, but connections to ${address} arrive in zone ${zone}`
   const help = `write 'zone: ${zone}' beside 'ports', or 'zone: ${zones.routeZone}' if that is meant. A step with 'state: absent' removes what an earlier run has opened there`
   return [{ code: 'RB1400', message, help }]
 }
@@ -228,14 +228,14 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
       ),
     )
     if (ports.length === 0) return []
-    const message = `after this step the firewall blocks ${ports.join(', ')}, and so cuts off ${need.use}. Open connections last, so that may show only at the next restart`
+    const message = `after this step the firewall blocks ${ports.join(', ')}, which cuts off ${need.use}. Existing connections stay open, so this may show only at the next restart`
     const zone =
       need.from === undefined
         ? ruleChange.zone
         : findNonDefaultFirewalldZone(topology, facts, host, addressOf(need.from))
     const help = ports.includes('vrrp')
       ? adviseAllowingVrrp(backend, zone)
-      : `add an earlier step, with 'from: NETWORK' to let only that network in: ${formatFirewallAction(ports, zone)}`
+      : `add an earlier step (to allow only one network, add 'from: NETWORK'): ${formatFirewallAction(ports, zone)}`
     return [{ code: 'RB1230', message, help }]
   })
   if (answer?.docker !== true && !topology.docker.hosts.includes(host)) return blocked

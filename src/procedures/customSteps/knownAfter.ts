@@ -83,7 +83,7 @@ export function linkRuntimeFacts(
       return runtimeFacts.filter(fact => !fact.steps.every(other => ancestors.has(other) || waitFor(other)))
     })
     return unavailable.slice(0, 1).map(fact => {
-      const message = `'${name}' uses 'facts.${fact.name}', which is known only after '${fact.after}', and does not come after that`
+      const message = `'${name}' uses 'facts.${fact.name}' too early: that fact is known only after '${fact.after}'`
       return createFinding('RB0921', path, message, `put it after '${fact.after}'`)
     })
   })

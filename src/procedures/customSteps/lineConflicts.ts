@@ -22,7 +22,7 @@ export function checkFirewallFileConflicts(expanded: readonly ExpandedEntry[]): 
     const places = steps.flatMap(({ host }) => NFTABLES_FILES.map(file => `${host} ${file}`))
     const writer = places.map(place => writers.get(place)).find(Boolean)
     if (!writer) return []
-    const message = `it adds rules to the configuration of nftables, which '${writer.spec.name}' writes whole`
+    const message = `this step adds rules to the nftables configuration, which '${writer.spec.name}' overwrites`
     return createFinding('RB0979', path, message, 'add the rules to the content of that step')
   })
 }
@@ -58,15 +58,15 @@ export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly
     const path = requireStringArg(check.args, 'path')
     const writer = writers.get(place)
     if (writer !== undefined) {
-      const message = `it edits ${path}, which '${writer.spec.name}' writes whole: each apply would change the file twice`
+      const message = `this step edits ${path}, which '${writer.spec.name}' overwrites: each apply would change the file twice`
       report(entry, message, 'add the line to the content of that step')
     }
     const other = editsByFile
       .get(place)
       ?.find(edit => edit.entry !== entry && removesLineThatOtherEditWants(edit.check.args, check.args))
     if (other !== undefined) {
-      const message = `'${other.entry.spec.name}' takes its line out of ${path} again: each apply would change the file twice`
-      report(entry, message, "let 'match' of each find its own line alone")
+      const message = `'${other.entry.spec.name}' removes this step's line from ${path}: each apply would change the file twice`
+      report(entry, message, "make each step's 'match' find only its own line")
     }
   }
   const verdicts = new Map<string, readonly number[]>()

@@ -204,12 +204,12 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
     findings.push(createFinding('RB0903', [...path, 'onChange'], message, help))
   if (action?.kind === 'service' && !restarts)
     reject(
-      `'onChange' goes with a service that is restarted, reloaded or completed, not with '${action.state}'`,
+      `'onChange' requires a service that is restarted, reloaded or completed, not '${action.state}'`,
       "write 'state: restarted', which also means that it runs",
     )
   else if (action !== undefined && !restarts && action.kind !== 'command' && action.kind !== 'reboot')
     reject(
-      `'onChange' goes with command, service, reboot and groups, not with ${action.kind}, which runs whenever it is needed`,
+      `'onChange' works with command, service, reboot and groups, not with ${action.kind}, which runs whenever it is needed`,
       "delete 'onChange'",
     )
   const earlier = entries.filter(other => isWrittenBefore(other, owner))
@@ -226,23 +226,26 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
         ),
       )
       const help = isLater
-        ? 'what follows a change stands after it in the list'
+        ? "a step with 'onChange' must come after the step that it names"
         : suggestName(name, [...new Set(earlierNames)], 'steps before it')
       report(`no step before this one is called '${name}'`, help)
     } else if (causes.every(isPassiveStep))
-      report(`'${name}' changes nothing, so nothing can follow from it`, 'name a step that does')
+      report(
+        `'${name}' never changes anything, so it cannot trigger 'onChange'`,
+        'name a step that makes a change',
+      )
     else if (
       isReboot(entry) &&
       !causes.some(other => other.spec.hosts.some(host => spec.hosts.includes(host)))
     )
       report(
-        `'${name}' runs on other hosts, and a host is rebooted only for what was changed there`,
-        'give both the same hosts',
+        `'${name}' runs on other hosts, but a host is rebooted only for its own changes`,
+        'give both steps the same hosts',
       )
     else if (mayRunBeforeItsTrigger(spec, triggeringEntry.spec))
       report(
-        `'${name}' has another place among the steps of products, and may come later`,
-        `give both the same 'before' and 'after', or this one neither`,
+        `'${name}' has a different 'before' or 'after', so it may run later than this step`,
+        "give both steps the same 'before' and 'after', or remove them from this step",
       )
   }
   return findings

@@ -242,7 +242,7 @@ function reportAutolockWithoutKey({ members }: Outage, { path, name }: ExpandedE
   return [...members].flatMap(({ host, autolockKey, rejoin }) => {
     const canPeerSupplyKey = rejoin !== undefined
     if (!autolockKey || canPeerSupplyKey) return []
-    const message = `after '${name}' ${host} would wait for a key that no other host can tell`
+    const message = `after '${name}', ${host} would wait for an unlock key that no other host has`
     return createFinding('RB1252', path, message, autolockKey.help, host)
   })
 }

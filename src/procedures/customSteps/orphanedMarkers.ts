@@ -91,7 +91,7 @@ export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonl
   const lost = findOrphanedMarkers(topology, facts).filter(one => !findSuccessor(one, topology, facts))
   return lost.map(({ host, step, run }) => {
     const message = `'${step.replace('@', "' on ")} has been pending since run ${run}, but the playbook no longer has an onChange step of that name there`
-    const help = 'give the step its old name back, or do its work yourself and accept RB0918'
+    const help = "restore the step's old name, or do its work yourself and accept RB0918"
     return createFinding('RB0918', ['steps'], message, help, host)
   })
 }
@@ -112,7 +112,7 @@ export function withStepsForOrphanedMarkers(
     const { marker, cause } = successor
     const handOver: Step = {
       ...discard,
-      title: `Keep '${orphan.step}' pending as '${marker.replace(/^.*\//, '')}'`,
+      title: `Carry the pending run of '${orphan.step}' over to '${marker.replace(/^.*\//, '')}'`,
       run: [buildOpToMarkHandlersPending(cause, [marker]), ...discard.run],
       leaves: [markerPresentCheck(orphan.host, marker)],
       touches: {},
@@ -129,7 +129,7 @@ function buildDiscardStep({ name }: Topology, { host, step }: Orphan): Step {
   return {
     id: `steps.forget@${host}:${step.replace('@', '-')}`,
     kind: 'steps.forget',
-    title: `Forget that '${step}' was owed`,
+    title: `Discard the pending run of '${step}'`,
     section: 'Custom steps',
     host,
     needs: [],

@@ -83,7 +83,7 @@ function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] 
       const other = getProperty(before?.expected, attribute)
       if (before === undefined) first.set(key, pathGoal)
       else if (before.entry !== entry && other !== value && !findings.has(entry)) {
-        const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
+        const message = `this step sets the ${attribute} of ${path} to ${formatJsonValue(value)}, but '${before.entry.name}' sets it to ${formatJsonValue(other)}: each apply would change it twice`
         findings.set(entry, createFinding('RB0916', entry.path, message, 'set it in one step only'))
       }
     }
@@ -101,8 +101,9 @@ function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
     for (let ancestor = path; ancestor !== ''; ancestor = ancestor.slice(0, ancestor.lastIndexOf('/'))) {
       const remover = removals.get(keyOf(host, ancestor))
       if (remover === undefined || findings.has(remover.entry)) continue
-      const message = `it removes ${ancestor}, and '${entry.name}' makes ${path}: each apply would do both`
-      const help = 'delete one of the two; what is needed only for a while is made and removed by one command'
+      const message = `this step removes ${ancestor}, but '${entry.name}' creates ${path}: each apply would do both`
+      const help =
+        'delete one of the two steps; to use a temporary path, create and remove it in a single command'
       findings.set(remover.entry, createFinding('RB0916', remover.entry.path, message, help))
     }
   }

@@ -66,7 +66,7 @@ export function insertPlaybookSteps(
       }
       const names = [...products.map(({ name }) => name), ...kinds()].sort()
       const help = `products and kinds of steps here: ${names.join(', ')}`
-      return reportOnGroup('RB0910', key, `nothing here is called '${anchorName}'`, help)
+      return reportOnGroup('RB0910', key, `no product or kind of step is called '${anchorName}'`, help)
     })
     findings.push(...problems)
     if (problems.length > 0) continue
@@ -77,7 +77,7 @@ export function insertPlaybookSteps(
         : (windows.before.before ?? windows.after.before)
     if (after !== undefined && before !== undefined && graph.runsBefore(before, after)) {
       const [earlier = '', later = ''] = [first.spec.before, first.spec.after]
-      const message = `'${later}' itself comes after '${earlier}', so nothing can come after the one and before the other`
+      const message = `'${later}' runs after '${earlier}', so no step can satisfy both 'after' and 'before'`
       const help = "delete one of 'before' and 'after', or swap them"
       findings.push(...reportOnGroup('RB0911', 'before', message, help))
       continue

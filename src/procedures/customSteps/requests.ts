@@ -8,7 +8,7 @@ import type { ExpandedEntry } from './expansion.ts'
 export function checkRequestIsNotMultiplied({ name, path, steps }: ExpandedEntry): readonly Finding[] {
   const requests = steps.flatMap(({ run }) => run.filter(op => 'request' in op && op.isSentOnce))
   if (new Set(requests.map(op => JSON.stringify(op))).size === requests.length) return []
-  const message = `the controller would send the same request of '${name}' for each of its hosts`
+  const message = `'${name}' would send the same request from this machine once for each of its hosts`
   return [
     createFinding('RB0903', path, message, "add 'once: true', or 'repeatable: true' to its 'http' keys"),
   ]

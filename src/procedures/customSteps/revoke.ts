@@ -116,7 +116,7 @@ export function buildRevocationSteps(
     const step: Step = {
       id: `steps.revoke@${host}:${name}`,
       kind: 'steps.revoke',
-      title: `Remove from ${name} what the playbook has dropped`,
+      title: `Remove entries that the playbook no longer has from ${name}`,
       notes: additions.map(describeEffect),
       section: 'Custom steps',
       host,
@@ -151,7 +151,7 @@ export function checkWhatLoginStillNeeds(topology: Topology, facts: Facts): read
     return dropped.additions
       .filter(({ item }) => needed.includes(item))
       .map(addition => {
-        const message = `the playbook has dropped ${describeAddition(addition)} of ${dropped.name}, but it stays, because this login may need it`
+        const message = `the playbook no longer has ${describeAddition(addition)} of ${dropped.name}, but it is kept, because runbook's own login may need it`
         const help =
           "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
         const warning = createFinding('RB1601', ['steps'], message, help, dropped.host)

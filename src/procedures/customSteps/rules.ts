@@ -138,7 +138,7 @@ function checkContentConflicts(expanded: readonly ExpandedEntry[]): readonly Fin
         const firstWrite = firstWriteByFile.get(fileKey)
         if (firstWrite === undefined) firstWriteByFile.set(fileKey, { entry, text })
         else if (firstWrite.text !== text && firstWrite.entry !== entry && !findings.has(entry)) {
-          const message = `it writes another text to ${path} than '${firstWrite.entry.spec.name}': each apply would change the file twice`
+          const message = `this step and '${firstWrite.entry.spec.name}' write different content to ${path}: each apply would change the file twice`
           findings.set(entry, createFinding('RB0916', entry.path, message, 'write the file in one step'))
         }
       }
@@ -166,7 +166,7 @@ function reportExpressionsMissingDollar(
         const bare = findMissingDollarSign(text, resolveName)
         if (bare === undefined) return []
         const { written, intended } = bare
-        const message = `'${written}' is no expression and would stay as it is`
+        const message = `'${written}' is not an expression, so it would be used literally`
         const help = `write \${{ ${intended} }}, or \${{ "${written}" }} where another program reads it`
         const finding = createFinding('RB0907', [...entry.path, ...valuePath], message, help)
         // Report `{{ name }}` without `$` only as a warning, because it may be meant for another tool. `{{ vars.NAME }}` is always an error.
@@ -189,7 +189,7 @@ function checkVariableNames({ vars = {}, hostVars = {}, facts = {} }: Topology):
     const invalidNames = Object.keys(values).filter(name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
     return invalidNames.map(name => {
       const message = `'${name}' cannot be the name of a ${noun}`
-      return createFinding('RB0907', [...path, name], message, 'letters, digits and _')
+      return createFinding('RB0907', [...path, name], message, 'use only letters, digits and _')
     })
   })
 }
@@ -232,9 +232,9 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
     .filter(({ host }) => chosen.includes(host))
     .map(({ path, host, asked, why, help: advice }) => {
       const help = chosen.includes(asked)
-        ? (advice ?? `see that ${asked} answers, then plan again`)
-        : `--only leaves ${asked} out, which has to answer: name it too`
-      return createFinding('RB0909', path, `${why}, and it did not say`, help, host)
+        ? (advice ?? `make sure that ${asked} is reachable, then plan again`)
+        : `--only excludes ${asked}, which must be queried: add it to --only`
+      return createFinding('RB0909', path, `${why}, and that host did not answer`, help, host)
     })
   return [
     ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
@@ -294,7 +294,7 @@ function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding
     const { name, slug, path } = entry
     const namePath = [...path, 'name']
     if (slug === '') {
-      const message = `'${name}' has no letter and no digit, of which the step's id is made`
+      const message = `'${name}' has no letter or digit, so no step id can be made from it`
       return [createFinding('RB0902', namePath, message, 'add a word')]
     }
     const earlier = bySlug.get(slug)
@@ -311,14 +311,14 @@ function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding
       // it.
       if (reported.has(usesGroup)) return []
       reported.add(usesGroup)
-      const message = `a 'uses' before it is called '${usesGroup.name}' already, and so would its steps be`
-      const help = "give this one a 'name' of its own"
+      const message = `an earlier 'uses' is also called '${usesGroup.name}', so their steps would have the same names`
+      const help = "give this 'uses' a different 'name'"
       return [createFinding('RB0902', [...path.slice(0, 2 * (usesDepth + 1)), 'name'], message, help)]
     }
     const message =
       earlier.name === name
-        ? `a step before it is called '${earlier.name}' already`
-        : `'${earlier.name}' before it comes to the same id: only letters and digits count`
+        ? `an earlier step is already called '${earlier.name}'`
+        : `the earlier step '${earlier.name}' gets the same id, because only letters and digits count`
     return [createFinding('RB0902', namePath, message, 'give it a name of its own')]
   })
 }
@@ -334,7 +334,7 @@ function checkPathIsNoPattern({ name, path, spec, steps }: ExpandedEntry): reado
   const targets = steps.map(({ goal }) => getProperty(goal[0]?.args, 'path'))
   const target = targets.filter(one => typeof one === 'string').find(one => one.includes('*'))
   if (target === undefined) return []
-  const message = `'${name}' means a file whose name has a '*', since ${target} is not a pattern`
+  const message = `'${name}' would use a file with a literal '*' in its name, because ${target} is not expanded`
   return [createFinding('RB0972', path, message, "use a 'command', whose shell expands patterns")]
 }
 
@@ -370,15 +370,20 @@ function validateStepShape(spec: StepSpec, path: KeyPath, wantsChecks: boolean):
   }
   for (const key of ['atOnce', 'last', 'mayFail', 'drain', 'drainSeconds', 'lockstep'] as const)
     if (spec[key] !== undefined)
-      report('RB0903', [key], `'${key}' goes with 'steps'`, 'put the steps that it is meant for into a group')
-  if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
+      report(
+        'RB0903',
+        [key],
+        `'${key}' is only allowed together with 'steps'`,
+        'put the steps that it is meant for into a group',
+      )
+  if (spec.hosts.length === 0) report('RB0914', ['hosts'], `step '${spec.name}' selects no host`)
   if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
-    report('RB0919', ['download'], `nothing tells whether '${name}' fetches what is meant`, "add 'sha256'")
+    report('RB0919', ['download'], `runbook cannot verify the file that '${name}' downloads`, "add 'sha256'")
   if (action?.kind === 'command' && isPlaceholderCommand(action.argv ?? []))
-    report('RB0965', ['command'], `'${name}' was not translated from Ansible`, 'write the step anew')
+    report('RB0965', ['command'], `'${name}' was not translated from Ansible`, 'rewrite the step by hand')
   else if (wantsChecks && isCommandWithoutCheck(spec)) {
-    const howOften = spec.when === undefined ? 'every time' : "every time that its 'when' holds"
-    const message = `nothing tells whether '${name}' is needed: not idempotent, runs ${howOften}`
+    const howOften = spec.when === undefined ? 'every time' : "whenever its 'when' is true"
+    const message = `runbook cannot tell whether '${name}' is needed: not idempotent, runs ${howOften}`
     report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
   }
   return findings
@@ -405,12 +410,12 @@ function typeCheckStep(
     const keyPath = [...path, 'when']
     check(keyPath, () => {
       if (when.includes('${{')) {
-        const message = "'when' is an expression as it is, without ${{ }}"
+        const message = "'when' is already an expression: write it without ${{ }}"
         throw new StepError('RB0904', keyPath, message, 'delete ${{ and }}')
       }
       const type = language.typeOf(when)
       if (type !== 'bool' && type !== 'dyn')
-        throw new StepError('RB0904', keyPath, `'${when}' is no condition but gives ${type}`)
+        throw new StepError('RB0904', keyPath, `'${when}' must be true or false, but gives ${type}`)
     })
   }
   for (const action of spec.actions) {

@@ -87,8 +87,8 @@ export function skipWaitForServicesWithVolume(
   const withVolume = stopping.filter(({ hasVolume, placement }) => hasVolume && !placement.Mode.Global)
   const names = withVolume.map(({ name }) => name)
   const warnings = names.map(name => {
-    const message = `service ${name} may need '${lateDependency.title}', which follows the last node's turn, so '${restart.name}' does not wait for the service`
-    const help = 'to have it awaited, put both steps into a group with `atOnce: 1`'
+    const message = `service ${name} may need '${lateDependency.title}', which runs after the last node, so '${restart.name}' does not wait for the service`
+    const help = 'to wait for the service, put both steps into a group with `atOnce: 1`'
     return createFinding('RB1253', restart.path, message, help)
   })
   return { evacuation: withServicesNotAwaited(evacuation, names), warnings }

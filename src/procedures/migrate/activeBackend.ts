@@ -77,12 +77,13 @@ export function checkActiveBackend(
     return [{ ...finding, message, help: 'check that the load balancers are running: `runbook status`' }]
   }
   if (active === 'both') {
-    const message = "DTR's clients are led to DTR by one balancer, and to the open-source registry by another"
+    const message =
+      "one load balancer sends DTR's clients to DTR, and another sends them to the open-source registry"
     return [{ ...finding, message, help: '`runbook resume` finishes the interrupted switch' }]
   }
   const help =
     way === 'back'
       ? 'clients already use DTR, so `migrate back` is not needed'
-      : 'there is nothing left to move; `migrate back` takes them to DTR again, with what was pushed since'
-  return [{ ...finding, message: `DTR's clients are led to ${active}`, help }]
+      : 'nothing is left to move; `migrate back` returns the clients to DTR, with the images pushed since'
+  return [{ ...finding, message: `DTR's clients are sent to ${active}`, help }]
 }

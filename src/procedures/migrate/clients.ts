@@ -66,7 +66,7 @@ export function buildClientReport(
   }
   const connections: { [address: string]: number } = {}
   if (queries.balancers.length === 0)
-    unread.push('the logs of balancers: only those of an HAProxy in the playbook are read')
+    unread.push('the logs of load balancers: runbook reads only the logs of an HAProxy in the playbook')
   for (const query of queries.balancers) {
     const counts = lookUpAnswer(query, facts)
     if (!counts) unread.push(`the log of HAProxy on ${query.host}: \`journalctl\` failed`)

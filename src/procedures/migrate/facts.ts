@@ -19,7 +19,7 @@ export function formatCutoverMarker({ way, target }: CutoverMarker): string {
 
 export const cutoverMarkerFact: Fact<CutoverMarker> = {
   name: 'migrate.note',
-  about: `The note ${CUTOVER_MARKER_PATH} of a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
+  about: `The file ${CUTOVER_MARKER_PATH} that records a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
   scope: 'host',
   quick: true,
   probe: () => scriptCommand('[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', [CUTOVER_MARKER_PATH]),
@@ -44,7 +44,7 @@ export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
     "The registry that a host reaches under DTR's name, args {url}: {by: 'DTR', 'another registry', 'both' or 'nobody'}.",
   subject: (args, host) => `${requireStringArg(args, 'url')} as ${host} reaches it`,
   reason: (observed, host) =>
-    `${host} gets its answer from ${observed?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
+    `${host} gets its answer from ${observed?.by ?? 'nobody'}; change DNS or the load balancer, and allow for the TTL of the record`,
   scope: 'cluster',
   probe: createScriptProbe(answeredByScript, 'runbook-migrate-answered-by', ['url']),
   parse({ code, stdout }) {

@@ -122,7 +122,7 @@ export function buildReturnSteps(
   const { goal, run, withinSeconds } = buildReadOnlyModeStep(dtrTopology, replica, true, [])
   const opened = {
     ...buildReadOnlyModeStep(dtrTopology, replica, false, context.after),
-    title: 'Have DTR take pushes again',
+    title: 'Allow pushes to DTR again',
     section: SECTIONS.images,
     takes: { p50Seconds: 2, p90Seconds: 30 },
     ...(wasCutOver && { undo: { goal, run, withinSeconds } }),
@@ -137,7 +137,7 @@ export function buildReturnSteps(
     ...stepDefaults,
     id: `migrate.clear@${host}`,
     kind: 'migrate.clear',
-    title: `Remove the note of the cutover from ${host}`,
+    title: `Delete the record of the cutover on ${host}`,
     section: SECTIONS.afterwards,
     host,
     needs: [rest.id],
@@ -172,7 +172,7 @@ function buildMarkerSteps(
     ...stepDefaults,
     id: `migrate.note@${host}`,
     kind: 'migrate.note',
-    title: `Note on ${host} that clients now push to ${destination}`,
+    title: `Record on ${host} that clients now push to ${destination}`,
     section: SECTIONS.cutover,
     host,
     needs,
@@ -223,7 +223,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
         kind: 'migrate.arrive',
         title: isManaged
           ? `Wait until every engine reaches ${addresses} as ${name}`
-          : `Wait for you to point ${name} at ${addresses}, in DNS or at your balancer`,
+          : `Wait for you to point ${name} at ${addresses}, in DNS or your load balancer`,
         section: SECTIONS.cutover,
         host: replica.host,
         needs: switched.length > 0 ? listLeafStepIds(switched) : needs,

@@ -95,7 +95,7 @@ function buildCutoverSteps(
   const switched = withSection(SECTIONS.cutover, then([last.id]))
   const opened = {
     ...buildReadOnlyModeStep(dtrTopology, replica, false, listLeafStepIds([last, ...switched])),
-    title: 'Have DTR take pushes again; no client is led to it any more',
+    title: 'Allow pushes to DTR again; no client is sent to it any more',
     section: SECTIONS.afterwards,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
@@ -109,7 +109,7 @@ export function buildDtrReadOnlyStep(
 ): Step {
   return {
     ...buildReadOnlyModeStep(dtrTopology, replica, true, needs),
-    title: 'Have DTR refuse pushes',
+    title: 'Make DTR read-only',
     section: SECTIONS.closed,
     risk: 'interrupts',
     takes: { p50Seconds: 2, p90Seconds: 30 },
@@ -210,7 +210,7 @@ export function buildCopyImagesStep(
     last: { section: SECTIONS.closed, title: `Copy the last images from ${names}, and compare every digest` },
     rest: {
       section: SECTIONS.afterwards,
-      title: `Copy from ${names} until no client pushes to the former any more`,
+      title: `Copy from ${names} until clients stop pushing to the old registry`,
     },
   }[round]
   return {

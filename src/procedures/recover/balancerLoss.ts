@@ -49,17 +49,17 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   name: 'lb-loss',
   isPartOfConverge: true,
   title: 'The load balancer is lost',
-  when: 'A balancer of the playbook does not run, has another configuration, or has a member out of its pools.',
+  when: 'A load balancer in the playbook is not running, has a different configuration, or has a back end disabled.',
   outline: [
-    'another balancer host is there: clients go to it by its address or by DNS; name the lost one with `--without`',
+    'if another load balancer host is running: clients reach it by its address or by DNS; name the lost host with `--without`',
     'if the host is reachable: install missing packages, validate and load the configuration from the playbook, and enable every member',
     "if the load balancer is external: run the playbook's add command for each missing member",
-    'its host is gone for good: put a new machine under its name and run this again',
+    'if the host is permanently lost: set up a new machine with the same name and run this again',
   ],
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
     if (!topology.loadBalancer)
-      return refuseRecovery('lb-loss', 'the playbook has no balancer', ['loadBalancer'])
+      return refuseRecovery('lb-loss', 'the playbook has no load balancer', ['loadBalancer'])
     const cutOff =
       explainWhyClientsWouldBeCutOff(topology, facts) ??
       explainWhyPortWouldNotAnswer(topology, facts) ??
@@ -143,7 +143,7 @@ function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): strin
   if (isRegistryUnserved) servingButUnlisted.unshift(...listUnlistedRegistryHosts(topology, facts))
   if (servingButUnlisted.length === 0) return undefined
   const hosts = [...new Set(servingButUnlisted)].join(', ')
-  return `no member in the playbook serves clients, and they would be cut off from ${hosts}`
+  return `no registry host in the playbook serves clients, so they would be cut off from ${hosts}`
 }
 
 function listUnlistedRegistryHosts(topology: Topology, facts: Facts): readonly HostName[] {
@@ -162,7 +162,7 @@ function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): str
   const endpoints = registry.hosts.flatMap(host => findEndpoint(host) ?? [])
   if (endpoints.length === 0) return undefined
   if (endpoints.some(endpoint => endpoint.port === port && endpoint.scheme === scheme)) return undefined
-  return `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
+  return `no registry host answers ${scheme} on port ${port}, to which the load balancers would send clients`
 }
 
 function explainWhyDtrPortWouldNotAnswer({ dtr, loadBalancer }: Topology, facts: Facts): string | undefined {
@@ -207,8 +207,8 @@ function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | u
   if (!dtrTopology || !loginAddress || bypassesBalancers) return undefined
   const isAddressChanged = loginAddress.at !== getUcpBalancerAddress(topology)
   if (isAddressChanged && findDangerToLoginAddress(dtrTopology, facts) === 'closes')
-    return `DTR checks logins at ${loginAddress.at}, and the balancers would close that port`
+    return `DTR checks logins at ${loginAddress.at}, and the load balancers would close that port`
   const addedManagers = listManagersUnsafeToAddToBalancer(dtrTopology, facts)
   if (addedManagers.length === 0) return undefined
-  return `the balancers would send DTR's logins to ${addedManagers.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
+  return `the load balancers would send DTR's logins to ${addedManagers.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
 }

@@ -54,16 +54,16 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
   return defineRecoveryRecipe({
     name,
     title: `Managers${section === 'swarm' ? ' of a swarm without UCP' : ''} are locked because Docker was restarted`,
-    when: 'Autolock is on, and a manager waits for its key: its engine was restarted by hand or by itself, or all were, as by a power cut.',
+    when: 'Autolock is on, and a manager is waiting for the unlock key because its Docker Engine was restarted. After a power cut, all managers wait.',
     outline: [
-      'a manager is at work: it tells the key, and the others are unlocked with it',
-      `if no manager is running: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
-      'nobody has the key: each backup has it, in the file papers.tar; without one, the managers have to be declared lost (`--give-up`)',
+      'if a manager is running: read the unlock key from that manager, and unlock the others',
+      `if no manager is running: use \`${section}.unlockKey\` from the playbook, or prompt for the key`,
+      'if nobody has the key: take it from papers.tar in any backup; without a backup, declare the managers lost (`--give-up`)',
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: onlyForClusterKind(section, name, context => {
       if (listLockedManagers(context).length > 0) return []
-      return refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
+      return refuseRecovery(name, 'no manager reports that it is locked', [section, 'managers'])
     }),
     recoveryPerProduct: lostHosts =>
       reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(recovery => ({

@@ -54,11 +54,11 @@ export const loginLoss: Recipe = defineRecoveryRecipe({
   title: 'The registry is running, but cannot check logins with UCP',
   when: 'Replicas report a working database and answer every login with a server error, or refuse a login that UCP accepts. So pushes and private pulls fail.',
   outline: [
-    'bring back the manager or the balancer that the registry asks: logins work again at once, and nothing else is needed',
-    'the host of the balancer answers: the balancer is installed if need be, and started',
-    "it stays away for now (`--without HOST`): `reconfigure` points the registry at UCP's balanced name if that works, else at a healthy manager; the absent host may return",
-    'UCP has another CA than the registry trusts, as after a restore: the same `reconfigure` gives it the current CA',
-    'if the manager is permanently lost: the recipe ucp-manager-loss moves the logins and removes the manager',
+    'bring back the manager or load balancer that DTR uses for logins: logins then work again at once',
+    "if the load balancer's host is reachable: start the load balancer, and install it first if needed",
+    "if the host stays down for now (`--without HOST`): `reconfigure` points DTR at the name of UCP's load balancer if that works, otherwise at a healthy manager; the host may return later",
+    "if DTR does not trust UCP's current CA, as after a restore: the same `reconfigure` gives DTR that CA",
+    'if the manager is permanently lost: ucp-manager-loss moves the logins and removes the manager',
   ],
   source: 'docker/docs reference/dtr/2.7/cli/reconfigure.md',
   applies: context => {

@@ -134,7 +134,14 @@ export function checkRepairPreconditions(
   const refuse = (reason: string) => refuseRecovery(recipe, reason, path)
   if (!dtrTopology || !assessment)
     return topology.dtr
-      ? [createFinding('RB0864', path, 'no host of a replica is left', 'dtr-total-loss restores a backup')]
+      ? [
+          createFinding(
+            'RB0864',
+            path,
+            'all hosts of the DTR replicas are lost',
+            'dtr-total-loss restores a backup',
+          ),
+        ]
       : refuseRecovery(recipe, 'the playbook has no registry', ['dtr'])
   const responses = dtrTopology.dtr.replicas.map(replica =>
     lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts),
@@ -142,9 +149,9 @@ export function checkRepairPreconditions(
   const refused = responses.map(response => response?.code).find(code => code === 401 || code === 403)
   const { verdict } = assessment.diagnosis
   const candidates = rankSurvivorsByLastWrite(dtrTopology, facts)
-  if (refused !== undefined) return refuse(`the registry answers ${refused} to its administrator`)
-  if (verdict === 'none' && candidates.length === 0)
-    return refuse('no host that answers carries a part of a registry')
+  if (refused !== undefined)
+    return refuse(`the registry answers its administrator's login with HTTP ${refused}`)
+  if (verdict === 'none' && candidates.length === 0) return refuse('no reachable host has any part of DTR')
   if (verdict === 'healthy' || verdict === 'degraded' || verdict === 'ghost')
     return refuse(`the registry has its quorum and is ${verdict}`)
   const connected = dtrTopology.dtr.replicas.filter(
@@ -169,8 +176,8 @@ export function checkRepairPreconditions(
   if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
     return refuse('no replica listens on its port in the playbook')
   if (candidates.length === 0) {
-    const message = 'no host that answers has the database of a replica'
-    const help = 'bring one back with its disk; else dtr-total-loss restores a backup'
+    const message = 'no reachable host has the database of a replica'
+    const help = "bring back a replica's host with its disk; otherwise dtr-total-loss restores a backup"
     return [createFinding('RB0864', path, message, help)]
   }
   const newest = listPossiblyNewest(candidates, readReplicas(context))
@@ -198,7 +205,7 @@ function listRepairRisks(context: RecoveryContext, newest: readonly HostName[]):
     findings.push({ ...createFinding('RB0867', path, message, help), candidates: newest })
   }
   if (gone.length > 0) {
-    const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`
+    const message = `${formatHostList(gone)} must not start again with the old registry data`
     const help =
       'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
     findings.push(createFinding('RB0865', path, message, help))
@@ -209,21 +216,21 @@ function listRepairRisks(context: RecoveryContext, newest: readonly HostName[]):
 export const majorityLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-majority-loss',
   title: 'DTR has lost its quorum, but one replica and its data have survived',
-  when: 'Every replica that answers does so with an error, or none does; a host that answers still has the database of one.',
+  when: 'No replica answers without an error, but a reachable host still has the database of a replica.',
   outline: [
-    'bring nodes back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
-    'keep the survivor with the newest data: when its database files were last written decides; if that does not show which one has all writes, name it with `--survivor`',
-    'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',
+    'first try to repair the nodes (Docker Engine, network, disk); if the quorum returns, nothing is lost (`runbook apply`)',
+    'keep the replica whose database files were written last; if that does not show which replica has all writes, name it with `--survivor`',
+    'check again that DTR is down, then run emergency-repair on that replica: it drops all other replicas, but keeps their volumes',
     'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`); on rebuilt hosts the next `apply` joins them',
-    'the repair fails: name its host with `--without`, which keeps the next best survivor',
-    'no survivor is left: dtr-total-loss restores a backup',
+    "if the repair fails: name that replica's host with `--without`, and the next best replica is kept",
+    'if no replica is left: dtr-total-loss restores a backup',
   ],
   source:
     'docker/docs ee/dtr/admin/disaster-recovery/repair-a-cluster.md, reference/dtr/2.7/cli/emergency-repair.md; which data is newest when no member can report: inferred',
   applies: context => {
     const state = getSwarmHealth(context)
     if (state === 'lost' || state === 'absent') {
-      const reason = `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: the order is swarm, UCP, registry`
+      const reason = `${state === 'lost' ? 'the managers have no leader' : 'there is no swarm'}: recover the swarm first, then UCP, then the registry`
       return refuseRecovery('dtr-majority-loss', reason, ['ucp', 'managers'])
     }
     return checkRepairPreconditions(context, 'dtr-majority-loss')

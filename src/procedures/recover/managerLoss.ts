@@ -43,23 +43,23 @@ function managerLossRecipe(section: ClusterSection): Recipe {
   return defineRecoveryRecipe({
     name,
     title: `A manager${isUcp ? '' : ' of a swarm without UCP'} is lost, but the remaining managers still have a quorum`,
-    when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
+    when: "The managers have a leader, but one of the playbook's managers is unreachable or is not a manager of the swarm.",
     outline: [
       'if the host is reachable and Docker is stopped: start Docker, and the manager resumes its role',
       'if the manager is lost (`--give-up HOST`): demote it, then remove it from the node list',
-      `a new machine stands under its name: the same, then engine, join as a manager, and wait until ${isUcp ? 'its controller answers with 200' : 'the others reach it'}`,
-      `there is no leader any more: ${section}-quorum-loss`,
+      `if a new machine has the same name: remove the old node, install Docker Engine, join as a manager, and wait until ${isUcp ? 'its UCP controller answers with HTTP 200' : 'the other managers reach it'}`,
+      `if there is no leader any more: use ${section}-quorum-loss`,
     ],
     source: `docker/docs engine/swarm/admin_guide.md${isUcp ? ', ee/ucp/admin/configure/scale-your-cluster.md' : ''}`,
     applies: onlyForClusterKind(section, name, context => {
       const state = getSwarmHealth(context)
       if (state === 'lost')
-        return refuseRecovery(name, `no manager sees a leader: that is ${section}-quorum-loss`, path)
+        return refuseRecovery(name, `no manager sees a leader: use ${section}-quorum-loss`, path)
       if (state === 'absent') return refuseRecovery(name, 'there is no swarm', path)
       if (state === 'unknown') return refuseRecovery(name, 'no manager reports its state', path)
       const removed = listRemovedManagers(context).filter(host => !reportsNoSwarm(context.facts, host))
       if (removed.length > 0) {
-        const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} struck off: that is site-rejoin`
+        const reason = `${formatHostList(removed)} ${removed.length === 1 ? 'was' : 'were'} removed from the swarm's node list: use site-rejoin`
         return refuseRecovery(name, reason, path)
       }
       const isLost = ({ isWanted, isListed, state }: GroupMember): boolean =>
@@ -69,7 +69,9 @@ function managerLossRecipe(section: ClusterSection): Recipe {
       if (readManagers(context).members.some(isLost)) return []
       if (listLostUnlistedManagers(context.topology, context.facts, context.lost).length > 0) return []
       const outages = checkSwarmOutages(context.topology, context.facts)
-      return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
+      return outages.length > 0
+        ? outages
+        : refuseRecovery(name, 'every manager is in the swarm and reachable', path)
     }),
     recoveryPerProduct: lostHosts => [
       ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts, (topology, facts) =>

@@ -60,7 +60,7 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
   const hostsToRestart = listWanted(readRegistryMembers({ topology, facts, lost }), ...NOT_SERVING)
   const unmarked = hostsToRestart.filter(host => !marked.includes(host))
   if (unmarked.length === 0) return undefined
-  return `the registry cannot start on ${formatHostList(unmarked)} without a marker in the storage, which runbook apply or restore writes`
+  return `the registry cannot start on ${formatHostList(unmarked)} without its test file in the storage, which runbook apply or restore writes`
 }
 
 /**
@@ -72,11 +72,11 @@ function explainWhyEditMustComeFirst({ topology, facts }: RecoveryContext): stri
   if (!registry) return undefined
   const members = listRegistryHostsInRestartOrder(topology, registry, facts)
   if (leavesOldSecretOnFormerMembers(topology, facts, members))
-    return 'former members would keep the old secret and their clients, so uploads would fail. An apply with --prune also stops them'
+    return 'former registry hosts would keep the old secret and still get clients, so uploads would fail. An apply with --prune also stops them'
   // A changed `registry.secret` does not block the recovery, because the recovery installs the new secret on all registry hosts.
   const keys = listEditsThatBlockNewRegistryHosts(topology, facts).filter(key => key !== 'registry.secret')
   if (keys.length === 0) return undefined
-  return `the members that serve differ from the playbook in ${keys.join(', ')}. Take that edit back, or carry it out with runbook apply`
+  return `the running registry hosts differ from the playbook in ${keys.join(', ')}. Revert that change, or apply it with runbook apply`
 }
 
 export const memberLoss: Recipe = defineRecoveryRecipe({
@@ -88,8 +88,8 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
     'this is not urgent: the other members keep serving, and the load balancer skips members that are down',
     'if the host is reachable: restore the files, start the member and verify its storage access, then enable it in the load balancer',
     'if a new machine has the same name: mount the storage and install the package first, then continue as above',
-    'its host is gone for good: put a new machine under its name and run this again, or take it out of the playbook and apply that',
-    'members answer, and do not reach their storage: registry-storage-loss',
+    'if the host is permanently lost: set up a new machine with the same name and run this again, or remove the host from the playbook and apply',
+    'if the registry answers but cannot reach its storage: use registry-storage-loss',
   ],
   source: SOURCE,
   applies: context => {
@@ -99,14 +99,14 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
     if (noMember !== undefined) return refuse(noMember)
     if (group.isBlocked)
       return refuse(
-        `${formatHostList(group.withoutStorage)} cannot use the storage: that is registry-storage-loss`,
+        `${formatHostList(group.withoutStorage)} cannot use the storage: use registry-storage-loss`,
       )
     const [installed, unknown] = [
       listWanted(group, 'up', 'faulty', 'outdated', 'stopped'),
       listWanted(group, 'unknown'),
     ]
     if (installed.length + unknown.length === 0)
-      return refuse('the registry is on no host: runbook apply installs it')
+      return refuse('the registry is not installed on any host: runbook apply installs it')
     if (listWanted(group, 'empty', 'stopped').length === 0)
       return refuse(
         unknown.length > 0
@@ -127,12 +127,12 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-storage-loss',
   isPartOfConverge: true,
   title: 'The storage of the open-source registry is lost, unreachable or not writable',
-  when: 'Members answer that they do not reach their storage, or hosts that look into it are refused.',
+  when: 'The registry reports that it cannot reach its storage, or the storage denies the hosts access.',
   outline: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
-    'each host writes its marker and sees those of all others again: until then the recipe stops here and says what each host was told',
-    'members that do not become healthy by themselves are restarted, one after another, and verify that they write and see what the others do',
-    'its content is gone: the images of a backup set (`runbook restore`)',
+    "each host writes a test file and reads the test files of all other hosts; if that fails, the recovery stops and shows each host's error",
+    "restart each registry host that stays unhealthy, one at a time, and verify that it can write and sees the others' writes",
+    'if the storage has lost its content: restore the images from a backup (`runbook restore`)',
   ],
   source: SOURCE,
   applies: context => {
@@ -140,7 +140,7 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
     const noMember = explainWhyNoMemberIsLeft(context)
     if (noMember !== undefined) return refuseRecovery(name, noMember, path)
     if (context.topology.storage.kind === 'local')
-      return refuseRecovery(name, 'the images are on the disk of the only member', ['storage'])
+      return refuseRecovery(name, 'the images are on the disk of the only registry host', ['storage'])
     const hosts = formatHostList(withoutLostHosts(context.topology, context.lost).registry?.hosts ?? [])
     return readRegistryMembers(context).isBlocked
       ? []

@@ -219,7 +219,7 @@ export const powerCut: Recipe = defineRecoveryRecipe({
   when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
   outline: [
     'start every engine that belongs to the swarm, except those of managers and replicas that were declared lost, and wait for the managers',
-    'start every replica that is found, also one that has left the playbook, and wait until they see each other',
+    'start every replica that is found, even if it is no longer in the playbook, and wait until the replicas see each other',
     'nothing is installed, joined or removed: `runbook apply` does this first by itself, then plans the rest',
   ],
   source: 'docker/docs engine/swarm/admin_guide.md, ee/dtr/admin/disaster-recovery/repair-a-cluster.md',

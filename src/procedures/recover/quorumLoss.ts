@@ -159,7 +159,7 @@ export function checkNewClusterPreconditions(
   // If any manager sees a swarm leader, the quorum is intact and forcing a new cluster is refused.
   if (!isResuming && findManagersWithQuorum(allManagers, context.facts).length > 0)
     return refuseRecovery(recipe, 'a manager sees a leader', path)
-  if (state === 'absent') return refuseRecovery(recipe, 'no host says that it is in a swarm', path)
+  if (state === 'absent') return refuseRecovery(recipe, 'no host reports that it is in a swarm', path)
   // This recovery wipes the swarm state of the other managers. A locked or failed manager may have the newest state,
   // so refuse to continue unless the operator has declared that manager lost.
   const outages = checkSwarmOutages(topology, context.facts).filter(
@@ -181,7 +181,7 @@ export function checkNewClusterPreconditions(
   if (missing.length > 0) {
     const message = `${formatHostList([survivor ?? ''])} would be kept, and has no ${missing.join(' and no ')}, so UCP cannot be recovered from that manager`
     const help =
-      'bring another manager back, or keep another one with --without; else ucp-total-loss restores a backup'
+      'bring another manager back, or use --without so that another manager is kept; otherwise ucp-total-loss restores a backup'
     return [createFinding('RB0864', path, message, help)]
   }
   const { givenUp } = diagnoseSwarm(topology, context.facts)
@@ -204,7 +204,7 @@ export function checkNewClusterPreconditions(
     findings.push(createFinding('RB0863', path, message, help))
   }
   if (gone.length > 0) {
-    const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'}: ${gone.length === 1 ? 'it still believes' : 'they still believe'} in the old group of managers`
+    const message = `${formatHostList(gone)} must not start again with the old swarm state, which lists the former managers`
     const help =
       'keep Docker stopped on these hosts; `runbook recover site-rejoin` resets and rejoins them one at a time'
     findings.push(createFinding('RB0865', path, message, help))
@@ -215,14 +215,14 @@ export function checkNewClusterPreconditions(
 export const quorumLoss: Recipe = defineRecoveryRecipe({
   name: 'ucp-quorum-loss',
   title: 'The managers have lost their quorum, and one manager survives',
-  when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
+  when: 'A manager is reachable, but no manager sees a leader. Services keep running, but cannot be changed.',
   outline: [
-    'bring the missing managers back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
-    'keep one manager: one that says that it is one, before others one whose UCP databases run, then the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
-    'swarm: `docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
-    "reset UCP's etcd and auth store to a single member, restart Docker, and wait until /_ping returns 200",
+    'first try to repair the missing managers (Docker Engine, network, disk); if the quorum returns, nothing is lost (`runbook apply`)',
+    'keep one host that is still a manager: the first in the playbook, preferring a manager whose UCP databases are running. The other running managers are a minority and can do nothing alone',
+    'run `docker swarm init --force-new-cluster` on that manager, then take a snapshot; services, tasks and workers are kept',
+    "reset UCP's settings database (etcd) and user database to a single member, restart Docker, and wait until /_ping returns 200",
     'lost managers are removed; the others leave the old swarm and rejoin one at a time',
-    'UCP does not become healthy: ucp-total-loss restores it from a backup; take new backups of everything in any case',
+    'if UCP does not become healthy: ucp-total-loss restores it from a backup. In any case, take new backups of everything',
   ],
   source:
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
@@ -237,13 +237,13 @@ export const quorumLoss: Recipe = defineRecoveryRecipe({
 export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
   name: 'swarm-quorum-loss',
   title: 'A swarm without UCP has lost its quorum, and one manager survives',
-  when: 'A manager answers, and none sees a leader. Services go on; nothing can be changed.',
+  when: 'A manager is reachable, but no manager sees a leader. Services keep running, but cannot be changed.',
   outline: [
-    'bring the missing managers back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
-    'keep one manager: one that says that it is one, in the order of the playbook; the others that still run are a minority of the old group and can do nothing alone',
-    '`docker swarm init --force-new-cluster` there, then a snapshot; services, tasks and workers stay',
+    'first try to repair the missing managers (Docker Engine, network, disk); if the quorum returns, nothing is lost (`runbook apply`)',
+    'keep one host that is still a manager: the first in the playbook. The other running managers are a minority and can do nothing alone',
+    'run `docker swarm init --force-new-cluster` on that manager, then take a snapshot; services, tasks and workers are kept',
     'lost managers are removed; the others leave the old swarm and rejoin one at a time',
-    'no manager is left: swarm-total-loss restores a backup; take a new one in any case',
+    'if no manager is left: swarm-total-loss restores a backup. In any case, take a new backup',
   ],
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],

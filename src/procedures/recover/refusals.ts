@@ -40,7 +40,7 @@ export function withWarningWhileStorageIsAway(
       const ofStorage = recovery.findings?.(topology, facts) ?? []
       const hosts = listHostsRefusedByStorage({ topology, facts, lost })
       if (hosts.length === 0) return ofStorage
-      const message = `the storage still refuses ${formatHostList(hosts)}, so this recipe will fail at its first step`
+      const message = `the storage still denies access to ${formatHostList(hosts)}, so this recovery will fail at its first step`
       const help = 'repair the storage first (server, export, network), then repeat this command'
       return [...ofStorage, createFinding('RB1288', ['storage'], message, help)]
     }
@@ -67,7 +67,7 @@ export function refuseRecovery(
   path: Finding['path'] = [],
 ): readonly Finding[] {
   const message = `${recipe} does not match the state of the hosts: ${reason}`
-  const help = 'runbook recover FILE lists the recipes and marks the one that fits'
+  const help = 'runbook recover FILE lists the recovery procedures and marks the one that fits'
   return [createFinding('RB0862', path, message, help)]
 }
 

@@ -92,10 +92,10 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
   title: 'A DTR replica is lost, but its host is still reachable',
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
   outline: [
-    'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
-    'it runs and is unhealthy, or nothing of it is left: take it out of the balancer, and remove it through a healthy member; one call names all such replicas',
-    'only then join it anew on its host: joining before removing can split the registry in two halves that both write',
-    'the quorum is gone meanwhile: dtr-majority-loss',
+    "if the replica's containers or Docker Engine have stopped: start them; the data is still on that host, and the other replicas are not affected",
+    'if the replica is unhealthy or gone: take it out of the load balancer, and remove it through a healthy replica; all such replicas are removed in one call',
+    'only then add the replica again on its host: joining before removing can split DTR into two halves that both accept writes',
+    'if DTR has lost its quorum meanwhile: use dtr-majority-loss',
   ],
   source: SOURCE,
   applies: context => {
@@ -105,8 +105,8 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
     const { verdict } = assessment.diagnosis
     const gone = listLostReplicaHosts(context)
     const cutOff = findReplicasWithStorageErrors(context.topology, context.facts).map(({ host }) => host)
-    const goneReason = `${formatHostList(gone)} is no ready node any more: that is dtr-node-loss`
-    const cutOffReason = `the replica on ${formatHostList(cutOff)} does not reach its storage: that is storage-loss`
+    const goneReason = `${formatHostList(gone)} is no longer a ready swarm node: use dtr-node-loss`
+    const cutOffReason = `the replica on ${formatHostList(cutOff)} cannot reach its storage: use storage-loss`
     return [
       ...(verdict === 'degraded' || verdict === 'ghost'
         ? []
@@ -131,12 +131,12 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
 export const nodeLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-node-loss',
   title: 'A host that runs a DTR replica is lost',
-  when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
+  when: "A replica's host is unreachable or was reinstalled, but more than half of the replicas are healthy.",
   outline: [
-    'bring the host back as it was: then it is dtr-replica-loss, or nothing at all',
-    'it is gone (`--give-up HOST`): strike its node off the swarm, remove its id through a healthy member; what remains is seen whole',
-    'a new machine stands under its name: the same, then engine, swarm and join on it',
-    'the quorum is gone meanwhile: dtr-majority-loss',
+    'first try to bring the host back with its data; then use dtr-replica-loss if the replica is still unhealthy',
+    "if the host is lost (`--give-up HOST`): remove it from the swarm's node list, remove its replica through a healthy replica, and check the remaining replicas",
+    'if a new machine has the same name: remove the old node and replica, install Docker Engine, join the swarm, and add the replica',
+    'if DTR has lost its quorum meanwhile: use dtr-majority-loss',
   ],
   source: `${SOURCE}; peers.md F6: a machine that comes back bare under its old address is removed before it joins`,
   applies: context => {
@@ -149,7 +149,9 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
       ...(['lost', 'unwell', 'no-login', 'none', 'unknown'].includes(verdict)
         ? refuseRecovery(name, `the registry is ${describeDtrHealthVerdict(verdict)}`, ['dtr'])
         : []),
-      ...(hosts.length === 0 ? refuseRecovery(name, 'every host of a replica is a ready node', ['dtr']) : []),
+      ...(hosts.length === 0
+        ? refuseRecovery(name, "every replica's host is a ready swarm node", ['dtr'])
+        : []),
       ...reportSwarmOutagesOnReplicaHosts(context).filter(
         ({ host }) => host === undefined || !context.lost.includes(host),
       ),

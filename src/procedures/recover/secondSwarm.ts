@@ -42,7 +42,7 @@ export function checkStateOfGivenUpManagers(
     }
     const hosts = secondSwarm.join(', ')
     const message = `a second swarm runs on ${hosts}, and ${obstacle}`
-    const help = `create what you still need in the swarm of ${primary}. If the rest may be discarded, run docker swarm leave --force on ${hosts}. Then repeat this command`
+    const help = `re-create everything that you still need in the swarm of ${primary}. If the second swarm may then be discarded, run docker swarm leave --force on ${hosts}. Then repeat this command`
     return [createFinding('RB0540', path, message, help)]
   })
   const distinct = new Map(findings.map(finding => [finding.message, finding]))
@@ -62,9 +62,10 @@ function explainWhySecondSwarmCannotBeDissolved(
   const wouldBeLost = secondObjects.filter(
     name => !primaryObjects.includes(name) && !isOwnLeftover(name, primaryObjects),
   )
-  if (wouldBeLost.length > 0) return `has what the swarm of ${primary} lacks: ${wouldBeLost.join(', ')}`
+  if (wouldBeLost.length > 0)
+    return `has objects that are missing in the swarm of ${primary}: ${wouldBeLost.join(', ')}`
   const cannotBeMadeLeaderless = secondSwarmManagers.length === 1
-  return cannotBeMadeLeaderless ? 'runbook never clears a manager that sees a leader' : undefined
+  return cannotBeMadeLeaderless ? 'runbook never resets a manager that sees a leader' : undefined
 }
 
 const OWN_RECORD_OR_HELPER = /^(config runbook_volume_\d+|\w+ runbook-loader-\d+|network runbook-temporary)$/

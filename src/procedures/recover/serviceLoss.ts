@@ -7,12 +7,12 @@ import { refuseRecovery } from './refusals.ts'
 
 export const serviceLoss: Recipe = defineRecoveryRecipe({
   name: 'service-loss',
-  title: 'A service of your own has lost its data, which must be restored from a backup',
-  when: 'Fewer members than the service needs still have its data.',
+  title: 'A custom service has lost its data, which must be restored from a backup',
+  when: "Too few of the service's members still have its data.",
   outline: [
-    "look for the members' old disks: with them, the data is newer than any backup",
+    "look for the members' old disks first: their data is newer than any backup",
     'stop all members, put the data in place and start them together (`runbook restore`)',
-    'a new backup',
+    'take a new backup',
   ],
   source: "the service's `data` in the playbook",
   restores: true,

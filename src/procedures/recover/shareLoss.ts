@@ -97,7 +97,7 @@ function buildWithdrawStep({ topology, facts }: Context, fault: ShareFault, memb
     ...shareStep,
     id: `storage.withdraw@${host}`,
     kind: 'storage.withdraw',
-    title: `Take ${host} out of service, since it does not use the shared storage`,
+    title: `Take ${host} out of service; it does not use the shared storage`,
     host,
     run: [...takeOutOfBalancers(topology, facts, host, member.pools), member.stop],
     goal: member.stopped,
@@ -128,7 +128,7 @@ function buildRescueStep(topology: Topology, fault: ShareFault): Step {
     ...shareStep,
     id: `storage.rescue@${host}`,
     kind: 'storage.rescue',
-    title: `Copy what ${host} wrote to its own disk to the shared storage`,
+    title: `Copy the local images on ${host} to the shared storage`,
     host,
     requires: [buildHasShareCheck(topology, fault)],
     run: [scriptOp(rescueScript, 'runbook-share-rescue', [folder, topology.name, host], COPY_SECONDS)],
@@ -150,7 +150,7 @@ function buildReturnStep({ topology, facts }: Context, fault: ShareFault, member
     ...shareStep,
     id: `storage.return@${host}`,
     kind: 'storage.return',
-    title: `Have ${host} serve from the shared storage again`,
+    title: `Serve images from the shared storage again on ${host}`,
     host,
     run: [...member.start, ...putBack],
     goal: [
@@ -191,18 +191,18 @@ function listQueries(topology: Topology) {
 
 export const shareLoss: Recipe = defineRecoveryRecipe({
   name: 'share-loss',
-  title: 'A member of the registry uses its own disk in place of the shared storage',
-  when: "The shared folder is not mounted on a member's host, was mounted after the member had started, or hides what the member wrote without it.",
+  title: 'A registry host uses its own disk instead of the shared storage',
+  when: 'The shared folder is not mounted on a registry host, was mounted after the registry had started, or hides files that the registry wrote to the local disk.',
   outline: [
-    'take the member out of the load balancers, and stop it; the database of a DTR replica keeps running',
-    'mount the share, if /etc/fstab or a mount unit declares it. Otherwise the recipe ends here: mount it yourself, and run it again',
-    'copy the files that the mount hides to the share; of two pushes of a tag, the later one counts',
-    'start the member, and put it back into the load balancers',
+    'take the host out of the load balancers, and stop its registry; the database of a DTR replica keeps running',
+    'mount the share, if /etc/fstab or a mount unit declares it. Otherwise the recovery stops here: mount the share yourself, and run this again',
+    'copy the files that are hidden under the mount to the share; if a tag was pushed to both, the later push wins',
+    'start the registry, and put the host back into the load balancers',
   ],
   source: 'moby/moby issues 17485 and 25584; mount_namespaces(7)',
   applies: ({ topology, facts, lost }) => {
     const hasFault = listShareFaults(topology, facts).some(({ host }) => !lost.includes(host))
-    const reason = 'no member is known to use its own disk in place of a shared folder'
+    const reason = 'no registry host is known to use its own disk instead of a shared folder'
     return hasFault ? [] : refuseRecovery('share-loss', reason, ['storage'])
   },
   recoveryPerProduct: lostHosts => [

@@ -92,12 +92,12 @@ function planReplicasThenTheirNodes(lost: readonly HostName[]): StepPlanner {
 export const siteLoss: Recipe = defineRecoveryRecipe({
   name: 'dc-loss',
   title: 'One site (data centre) is lost, and the cluster continues at another site',
-  when: 'The hosts of a site are gone (`--give-up SITE`), and with them managers and members of the registry, a majority of either or not.',
+  when: 'The hosts of a site are lost (`--give-up SITE`). They include managers and DTR replicas, whether or not these were the majority.',
   outline: [
-    'make sure that the site is gone and stays so: two halves that both act are worse than one that stands still; until here all is undone by bringing it back',
-    'the managers lost their quorum: as ucp-quorum-loss, on a manager of the other site; else the nodes of the site are removed, as by ucp-manager-loss',
-    'the registry lost its quorum: as dtr-majority-loss, from the survivor with the newest data; else its members of the site are removed. Their hosts leave the swarm',
-    'the site comes back: site-rejoin, never two of its managers at once',
+    'make sure that the site is down and stays down, because two active halves are worse than an outage; up to this point, bringing the site back repairs everything',
+    "if the managers have lost their quorum: follow ucp-quorum-loss on a manager of the other site; otherwise remove the site's nodes, as in ucp-manager-loss",
+    "if DTR has lost its quorum: follow dtr-majority-loss with the remaining replica that has the newest data; otherwise remove the site's replicas. Their hosts leave the swarm",
+    'when the site returns: use site-rejoin, and never start two of its managers at once',
   ],
   source: 'dockerpac/dr (14 actions, 5 checkpoints); docker/docs ee/admin/disaster-recovery.md',
   includes: [

@@ -124,7 +124,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       .filter(host => awaitingRestore.includes(host))
       .map(host => ({
         ...buildLeaveLostSwarmStep(topology, host, after),
-        title: `Remove the old swarm from ${host}, which joins with the restore of its volume`,
+        title: `Delete the old swarm state on ${host}; it rejoins when its volume is restored`,
       }))
     const joinSteps = filterStepsKeepingDependencies(
       clusterSteps,
@@ -154,7 +154,7 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   const { undo: _, ...irreversibleJoin } = joinStep
   return {
     ...irreversibleJoin,
-    title: `Remove the old swarm from ${joinStep.host}, and join it again`,
+    title: `Delete the old swarm state and rejoin the swarm on ${joinStep.host}`,
     requires: wasInThisSwarm ? otherChecks : [...otherChecks, notInForeignSwarmCheck],
     run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
     // Leaving the old swarm stops its containers on this host, and they may still be serving clients.
@@ -224,10 +224,10 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
   title: 'A data centre that was declared lost is reachable again',
   when: 'Hosts that were removed from the swarm or the registry are reachable again, and the cluster runs without them.',
   outline: [
-    'managers first, since their quorum protects all that follows: one after another, its engine on, cleared of the old group, joined and healthy before the next is looked at; all others of them are off meanwhile',
-    'workers and hosts of the registry: their engines on; they kept their place on the list, or join anew',
-    'replicas: one engine after another on and its old registry data deleted, then joined one at a time',
-    'new backups of everything',
+    'rejoin the managers first, one at a time, since their quorum protects the later steps: start Docker, delete the old swarm state, join, and wait until the manager is healthy. The other returning managers stay off meanwhile',
+    "start Docker on the workers and registry hosts; hosts that are no longer in the swarm's node list join again",
+    "start Docker on one replica's host after another and delete its old registry data, then add the replicas one at a time",
+    'take new backups of everything',
   ],
   source:
     'dockerpac/dr, 10 to 12, with managers before replicas (inferred: quorum protects the later steps); docker/docs ee/admin/disaster-recovery.md',
@@ -249,7 +249,7 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     const running = removed.filter(host => diagnoseHost(context.facts, host).runsAsManager)
     const findings = [...reportDtrJoinDuringUnfinishedUpgrade(context)]
     if (running.length > 1) {
-      const message = `${formatHostList(running)} run at once and believe in the old group of managers: the first step stops all but one`
+      const message = `${formatHostList(running)} are running at the same time with the old swarm state: the first step stops all but one`
       const help = 'stop Docker on all but one of these hosts now: systemctl stop docker.socket docker'
       findings.push(createFinding('RB0865', path, message, help))
     }

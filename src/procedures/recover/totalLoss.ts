@@ -16,11 +16,11 @@ import { rankSurvivorsByLastWrite } from './survivor.ts'
 export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'dtr-total-loss',
   title: 'All DTR replicas are lost, so the registry must be restored from a backup',
-  when: 'Swarm and UCP stand, and no host has the database of a replica. The hosts cannot tell this from a registry that never was.',
+  when: 'The swarm and UCP work, but no host has the database of a replica. On the hosts, this looks the same as if DTR had never been installed.',
   outline: [
-    'look for a disk that still has volumes dtr-rethink-ID: then it is dtr-majority-loss',
-    'restore the registry from the newest complete backup: metadata into a new replica of the same version, images, then joins (`runbook restore`)',
-    'the vulnerability database is downloaded again; new backups',
+    'look for a disk that still has the volumes dtr-rethink-ID; if you find one, use dtr-majority-loss',
+    'restore DTR from the newest complete backup: first the metadata into a new replica of the same version, then the images, then add the other replicas (`runbook restore`)',
+    'download the vulnerability database again, and take new backups',
   ],
   source: 'docker/docs ee/dtr/admin/disaster-recovery/restore-from-backup.md',
   restores: true,
@@ -31,7 +31,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
       return refuseRecovery('dtr-total-loss', 'the playbook has no registry', ['dtr'])
     const state = getSwarmHealth(context)
     if (state !== 'healthy' && state !== 'degraded') {
-      const reason = 'the managers have no leader: the order is swarm, UCP, registry'
+      const reason = 'the managers have no leader: recover the swarm first, then UCP, then the registry'
       return refuseRecovery('dtr-total-loss', reason, ['ucp'])
     }
     const survivorHosts = rankSurvivorsByLastWrite(dtrTopology, context.facts).map(
@@ -55,11 +55,11 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
 export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-total-loss',
   title: 'The images of the open-source registry are lost',
-  when: 'The storage can be used and has no image. The hosts cannot tell this from a registry that nobody has pushed to yet.',
+  when: 'The storage works, but contains no image. On the hosts, this looks the same as a registry that nobody has pushed to yet.',
   outline: [
-    'look for the images: another export, another folder, a snapshot of the storage; then `runbook apply` is enough',
-    'the images come out of the newest complete backup, before the members start (`runbook restore`)',
-    'what was pushed after that backup is pushed again; a new backup',
+    'look for the images in another export, folder or storage snapshot; if you find them, `runbook apply` is enough',
+    'restore the images from the newest complete backup, before the registry starts (`runbook restore`)',
+    'push the images that are newer than that backup again, and take a new backup',
   ],
   source: 'distribution.github.io/distribution/about/deploying',
   restores: true,
@@ -91,16 +91,16 @@ function totalLossRecipe(section: ClusterSection): Recipe {
   return defineRecoveryRecipe({
     name,
     title: `All managers are lost, so ${isUcp ? 'swarm and UCP' : 'the swarm (without UCP)'} must be restored from a backup`,
-    when: 'No host says that it is a manager. The hosts cannot tell this from a cluster that never was.',
+    when: 'No host reports that it is a manager. On the hosts, this looks the same as if the cluster had never been installed.',
     outline: isUcp
       ? [
-          'start the engine of any manager whose disk is there: then it is ucp-quorum-loss',
+          'if any manager still has its disk: start its Docker Engine, and use ucp-quorum-loss',
           'restore in this order: swarm, UCP of the same version, managers and workers, then the registry (`runbook restore`)',
           'old client bundles do not work on the new swarm, so download new ones; take new backups',
         ]
       : [
-          'start the engine of any manager whose disk is there: then it is swarm-quorum-loss',
-          'restore the swarm, or make it anew at other addresses; then managers and workers join (`runbook restore`)',
+          'if any manager still has its disk: start its Docker Engine, and use swarm-quorum-loss',
+          'restore the swarm, or create a new swarm if the addresses have changed; then join the managers and workers (`runbook restore`)',
           'new backups',
         ],
     source: 'docker/docs ee/admin/restore/*',

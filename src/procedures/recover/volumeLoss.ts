@@ -8,11 +8,11 @@ import { refuseRecovery } from './refusals.ts'
 export const volumeLoss: Recipe = defineRecoveryRecipe({
   name: 'volume-loss',
   title: 'A node has lost the volume of a service, which must be restored from a backup',
-  when: 'The swarm stands, and a volume is gone from the node on which it lay.',
+  when: 'The swarm works, but a volume is gone from its node.',
   outline: [
-    "look for the node's old disk: with it, the data is newer than any backup",
+    "look for the node's old disk first: its data is newer than any backup",
     'stop the service, let the node join again, restore the volume and start the service (`runbook restore`)',
-    'a new backup',
+    'take a new backup',
   ],
   source: 'docs.docker.com/engine/storage/volumes',
   restores: true,

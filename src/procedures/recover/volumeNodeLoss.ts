@@ -74,7 +74,7 @@ function buildStartEmptyStep(topology: Topology, manager: HostName, { volumes, f
 export const volumeNodeLoss: Recipe = defineRecoveryRecipe({
   name: 'volume-node-loss',
   title: 'A node is gone for good, with a volume that has no backup',
-  when: 'The swarm stands, and a service waits for the node with its data.',
+  when: 'The swarm works, but a service is waiting for the node that has its data.',
   outline: [
     'bring the node or its disk back: it has the only copy',
     'pin the service to another node, where it starts with an empty volume',
@@ -85,7 +85,7 @@ export const volumeNodeLoss: Recipe = defineRecoveryRecipe({
       ? []
       : refuseRecovery(
           'volume-node-loss',
-          'no service without a backup is pinned to a lost node, and fits a working one',
+          'no service without a backup is pinned to a lost node and could run on another node',
           ['stacks'],
         ),
   recoveryPerProduct: lostHosts => [

@@ -11,11 +11,11 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
   name: 'worker-loss',
   isPartOfConverge: true,
   title: 'A worker was reinstalled, or its engine is stopped',
-  when: 'The managers have a leader and list a worker as down, whose host answers.',
+  when: "The managers have a leader and list a worker as down, but the worker's host is reachable.",
   outline: [
-    'Docker is stopped: start it',
-    'a new machine stands under its name: install the engine, remove the old node from the list, and join',
-    'it had the data of a volume: volume-loss',
+    'if Docker is stopped: start it',
+    "if a new machine has the same name: install Docker Engine, remove the old node from the swarm's node list, and join",
+    'if the worker had the data of a volume: use volume-loss',
   ],
   source: 'docker/docs engine/swarm/admin_guide.md',
   applies: context => {
@@ -30,7 +30,7 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
       nextMove(managers) === 'rejoin' ||
       down.every(host => topology.roles['dtr']?.includes(host))
     )
-      return refuse('no worker that answers is stopped or empty')
+      return refuse('no reachable worker is stopped or reinstalled')
     if (findNodesToRemove(topology, facts).some(({ manager }) => manager))
       return refuse('a manager has to be removed first')
     const lost = locateVolumes(topology, facts).find(({ is }) => is === 'lost')

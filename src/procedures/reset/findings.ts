@@ -36,7 +36,7 @@ export function checkReset(topology: Topology, facts: Facts): readonly Finding[]
   const spec = getClusterSpec(topology)
   if (!spec) return []
   const help =
-    'name them in the playbook, those that are gone for good under absent.nodes; or take them out of the swarm first'
+    'add these nodes to the playbook, listing permanently lost nodes under absent.nodes; or remove them from the swarm first'
   const uncheckedManagers = ucp ? listUncheckedUninstallerCandidates(ucp, facts) : []
   const manager = pickActiveManager(spec, facts)
   const runningServices =

@@ -144,12 +144,12 @@ function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data 
       findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
     if (!part) refuse(`backup ${backupSet.set} does not have it`, SEE_OTHER_SETS)
     else if (!mayRestore(topology, backupSet))
-      refuse(`backup ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
-    else if (service.data?.[part.how] === undefined)
       refuse(
-        `the backup has a ${part.how} of it`,
-        "write 'data' as the playbook in the backup's papers.tar has it",
+        `backup ${backupSet.set} belongs to the cluster ${backupSet.cluster}`,
+        'use the playbook that was backed up',
       )
+    else if (service.data?.[part.how] === undefined)
+      refuse(`the backup has a ${part.how} of it`, "copy 'data' from the playbook in the backup's papers.tar")
     else if (only && !isInstalled(service, facts))
       refuse('a member is not installed', 'restore without --service, or apply first')
     else targets.push({ service, part })
@@ -284,7 +284,7 @@ function buildSteps(
       kind: 'service.clear',
       title: isStopped
         ? `Stop ${name} on ${host}, and empty ${folder}`
-        : `Note on ${host} that ${name} is being restored`,
+        : `Record on ${host} that ${name} is being restored`,
       ...(isReplacing && { notes: [`what ${host} has now ${SET_ASIDE} ${folder}.before-TIME`] }),
       // Block the service's ports before stopping it, because runbook can find out which ports it uses only while it runs.
       run: [...(isLive ? closePorts('').slice(i, i + 1) : []), run('clear', member, id)],

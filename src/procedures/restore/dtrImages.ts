@@ -52,7 +52,7 @@ export function buildRestoreImageSteps(
       ...imageRestoreDefaults,
       id: `restore.images@${host}`,
       kind: 'restore.images',
-      title: `Restore missing images from backup ${source.set.set} to where ${host} keeps them`,
+      title: `Restore the missing images from backup ${source.set.set} on ${host}`,
       host,
       needs,
       goal: isDamaged ? [] : goal,

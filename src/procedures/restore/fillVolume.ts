@@ -76,7 +76,7 @@ export function canRestoreVolumeFromPart(volume: Volume, part: StoredDataPart): 
 
 export function explainWhyDumpCannotBeLoaded({ decision: backupSettings }: Volume, dump: StoredDataPart) {
   const help =
-    "write 'dump' and 'load' that suit this backup. The playbook in its papers.tar has those that made it"
+    "write 'dump' and 'load' commands that suit this backup. The original commands are in the playbook in the backup's papers.tar"
   const isCustomDump = dump.database === undefined
   const wantsBuiltInLoad = backupSettings?.database !== undefined
   const mismatch = "the backup has the output of a 'dump' command, which 'database' cannot load"

@@ -104,7 +104,7 @@ export function checkPlaybookFitsBackup(
   const hadUcp = backupSet.parts.includes('ucp')
   if (!spec || hadUcp !== (ucp !== undefined)) {
     const message = `backup ${backupSet.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
-    const help = 'restore with the playbook that the backup has in its file papers.tar'
+    const help = "restore with the playbook from the backup's papers.tar"
     return [createFinding('RB0531', [], message, help)]
   }
   if (ucp && restoresCluster) checkVersion('UCP', ucp.version, backupSet.versions.ucp)
@@ -124,8 +124,8 @@ export function checkPlaybookFitsBackup(
     backupSet.dtr &&
     !dtr.replicas.some(({ id }) => id === backupSet.dtr?.replicaId)
   ) {
-    const message = `the registry was archived from replica ${backupSet.dtr.replicaId} on ${backupSet.dtr.host}, which the playbook does not name`
-    const help = `write {host: ${dtr.replicas[0]?.host}, id: ${backupSet.dtr.replicaId}} among the replicas`
+    const message = `the backup was made from the replica on ${backupSet.dtr.host} (${backupSet.dtr.replicaId}), which is not in the playbook`
+    const help = `add {host: ${dtr.replicas[0]?.host}, id: ${backupSet.dtr.replicaId}} to dtr.replicas`
     findings.push(createFinding('RB0532', ['dtr', 'replicas'], message, help))
   }
   if (dtr && storage.kind === 'nfs' && /^2\.6\.[0-3]$/.test(dtr.version)) {

@@ -83,7 +83,7 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
     ...stepDefaults,
     id: `restore.leave@${host}`,
     kind: 'restore.leave',
-    title: `Make ${host} leave the lost swarm, so that it can join the restored one`,
+    title: `Leave the lost swarm on ${host}`,
     section: 'Restore',
     host,
     needs,
@@ -108,7 +108,7 @@ export function rejoinIfUnknownToBackup(topology: Topology, join: Step): Step {
   const isAboutOwnSwarmState = ({ fact, host }: Check) => isFact(fact, 'docker.swarm') && host === join.host
   return {
     ...irreversibleJoin,
-    title: `Join ${join.host} again, if it is newer than the backup`,
+    title: `Rejoin ${join.host} if it joined after the backup was made`,
     requires: [...join.requires.filter(check => !isAboutOwnSwarmState(check)), ...leave.requires],
     run: [...leave.run, ...join.run],
     risk: 'interrupts',

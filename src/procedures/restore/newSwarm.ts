@@ -62,7 +62,7 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
     ...init,
     id: `restore.newSwarm@${host}`,
     kind: 'restore.newSwarm',
-    title: `Start a new swarm on ${host}, ${topology.original ? 'for the copy' : 'in the place of the lost one'}`,
+    title: `Create a new swarm on ${host}, ${topology.original ? 'for the copy' : 'replacing the lost swarm'}`,
     section: 'Restore',
     run: [buildRecordRestoreOp(source.set, [], missing), ...init.run],
   }
@@ -125,7 +125,7 @@ function buildDtrNetworkStep({ id, host }: Step): Step {
     ...stepDefaults,
     id: `restore.network@${host}`,
     kind: 'restore.network',
-    title: 'Create the network for the replicas of DTR that have survived',
+    title: 'Create the network for the surviving DTR replicas',
     section: 'Restore',
     host,
     needs: [id],

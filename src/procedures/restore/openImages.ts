@@ -81,14 +81,14 @@ export function checkRegistryRestore(
   const isRegistryOnly = !isOfSwarm(source.set)
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
-    const message = `backup ${backupName} is of an open-source registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
-    const help = 'restore with the playbook that the backup has in its file papers.tar'
+    const message = `backup ${backupName} contains only an open-source registry, but the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
+    const help = "restore with the playbook from the backup's papers.tar"
     return [createFinding('RB0531', ['registry'], message, help)]
   }
   if (!registry || !topology.registry) return []
   const imagesQuery = storedImagesQuery(topology, backupName)
   if (isRegistryOnly && !mayRestore(topology, source.set)) {
-    const message = `backup ${backupName} is of ${cluster}, the playbook of ${topology.name}`
+    const message = `backup ${backupName} belongs to the cluster ${cluster}, but the playbook is for ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
   }
   if (images?.kind === 'copy' && imagesQuery === undefined) {
@@ -101,9 +101,9 @@ export function checkRegistryRestore(
   // The storage already has images. If a registry host is serving them, the restore just skips the snapshot. If no host is,
   // refuse the restore.
   if (isRegistryOnly && snapshotTarget === 'filled' && listRegistryAccesses(topology, facts).length === 0) {
-    const message = `the storage has images already, as ${topology.registry.hosts[0] ?? ''} sees it`
+    const message = `the storage already contains images (seen from ${topology.registry.hosts[0] ?? ''})`
     const help =
-      'if these are all its images, `runbook apply FILE` is all that is needed. If clients pushed them after a loss, `runbook explain RB0536` shows how to keep both'
+      'if no images are missing, just run `runbook apply FILE`. If clients pushed these images after a loss, `runbook explain RB0536` shows how to keep both the old and the new images'
     return [createFinding('RB0536', ['storage'], message, help)]
   }
   if (snapshotTarget === 'filled') return [reportSkippedSnapshot(topology, backupName, 'registry')]
@@ -221,7 +221,7 @@ function buildImageRestoreStep(
     id: `restore.images@${host}`,
     kind: 'restore.images',
     title: isTopUp
-      ? `Add the tags of backup ${source.set.set} that the storage lacks`
+      ? `Add the missing tags from backup ${source.set.set}`
       : `Put the images of backup ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
     ...(isTopUp && {
       notes: ['no tag is overwritten; tags that were deleted since the backup come back too'],

@@ -95,7 +95,7 @@ export function buildSnapshotSteps(
     ...imageRestoreDefaults,
     id: `restore.claim@${host}`,
     kind: 'restore.claim',
-    title: `Check on ${host} that the storage has no images, which the snapshot would replace`,
+    title: `Check on ${host} that the snapshot would replace no images`,
     host,
     needs,
     requires: [target.isEmpty],

@@ -102,7 +102,7 @@ function planRepositoryRestore(
   const { host, acceptsPushes, spec } = registry
   const hasAnswered = !isBeforeFirstQuery(facts) && lookUpAnswer(acceptsPushes, facts) !== undefined
   if (hasAnswered && !checkHolds(acceptsPushes, facts))
-    return refuse('no member serves and accepts pushes', '`runbook status FILE` says what to do')
+    return refuse('no registry host serves and accepts pushes', 'run `runbook status FILE` for the next step')
   // Do not use the folder of a full restore, because unpacking from that folder would mark the whole storage as restored.
   const folder = `${source.spool}/repository-${backupName}`
   const archive = { fetch: `${backupName}/images.tar`, sha256: source.sha256.images ?? '' }
@@ -112,7 +112,7 @@ function planRepositoryRestore(
     ...partialDefaults,
     id: `restore.repository@${host}`,
     kind: 'restore.repository',
-    title: `Add the tags of ${repository} in backup ${backupName} that the storage lacks`,
+    title: `Add the missing tags of ${repository} from backup ${backupName}`,
     notes: ['no tag is overwritten; its tags that were deleted since the backup come back too'],
     host,
     requires: [acceptsPushes],
@@ -152,13 +152,13 @@ function planPathRestore(
     return refuse('the backup has a dump of it, and no files', 'leave out --path to load the whole dump')
   const host = only?.to ?? ('host' in located ? located.host : part.host)
   if (!topology.docker.hosts.includes(host))
-    return refuse(`${host} is no node of the playbook`, 'name a node with --to')
+    return refuse(`${host} is not a node in the playbook`, 'name a node with --to')
   const newVolume = nameVolumeForRestoredPath(source, path)
   // Refuse to overwrite an earlier restore of this path, since somebody may have worked on those files.
   if (lookUpAnswer(factQuery(copiesFact, host, [newVolume]), facts)?.[0]?.isFilled)
     return refuse(
       `an earlier restore has put it into volume ${newVolume} on ${host}, which would be replaced`,
-      `take it from there, or run \`docker volume rm ${newVolume}\` on ${host} and restore again`,
+      `take the files from that volume, or run \`docker volume rm ${newVolume}\` on ${host} and restore again`,
     )
   const archive = { fetch: getDataPathInStore(source, part), sha256: part.sha256 }
   const file = `${source.spool}/${newVolume}.tar`

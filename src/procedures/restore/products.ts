@@ -257,7 +257,7 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
     }),
     findings(topology, facts) {
       if (mustDtrChangesWaitForUcp(topology, facts, source.set)) {
-        const message = 'replicas of DTR have outlived UCP: they are kept, and this plan does not change them'
+        const message = 'DTR replicas have survived the loss of UCP: this plan keeps them unchanged'
         return [createFinding('RB0551', ['dtr'], message, describeCommandsAfterRestore(topology, facts))]
       }
       const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
@@ -345,7 +345,7 @@ function postponeRestartsOfServingMembers(
     // Still push the test image. Without that image, runbook would later conclude that the restored storage was wiped.
     const run = [buildPushTestImageOp(topology, spec, host, member.oldEndpoint)]
     const goal = [buildSeesTestImageCheck(topology, spec, host, host, member.oldEndpoint)]
-    const title = `Push a test image through ${host}, which keeps its settings for now`
+    const title = `Push a test image through ${host}, without changing its settings`
     return { ...stepDefaults, id, kind, title, section, host, needs, run, goal, withinSeconds, takes }
   })
 }
@@ -362,7 +362,7 @@ function adaptBalancersToRestore(product: Product, source: RestoreSource): Produ
   const postpone = (finding: Finding): Finding => ({
     ...finding,
     severity: 'warning',
-    help: `this plan leaves the balancers as they are. After the restore: ${finding.help ?? ''}`,
+    help: `this plan does not change the load balancers. After the restore: ${finding.help ?? ''}`,
   })
   return {
     ...withPlanner(product, context =>

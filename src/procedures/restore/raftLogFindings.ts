@@ -40,7 +40,7 @@ export function checkRaftLogIsNotPassedOver(
     isBackupOf(topology, backupSet, 'hosts') &&
     (workers.includes(host) || listAnsweringHosts(facts).has(host))
   if (!isThere || managers.some(one => one === host || managesSwarmOf(facts, one, backupSet))) return []
-  const message = `in backup ${backupSet.set}, the swarm was archived on ${host} at ${address}, and ${host} is no manager`
+  const message = `in backup ${backupSet.set}, the swarm was archived on ${host} at ${address}, but ${host} is not a manager in the playbook`
   const help = `list ${host} among the managers, so that all configs and secrets come back. To do without them, accept RB0532`
   return [createFinding('RB0532', [getClusterSectionName(topology), 'managers'], message, help)]
 }
@@ -57,7 +57,7 @@ function checkFormerManagersAreGone(
   if (!living) return []
   const { name: host, address } = living
   const message = `a swarm manager still answers at ${address}, where ${host} was, so a restore would make a second cluster with older data`
-  const help = `if that is ${host}, list it among the managers again, and run \`runbook repair FILE\`. If it must go, switch it off. If it is another's machine, accept RB0591`
+  const help = `if that machine is ${host}, list it among the managers again, and run \`runbook repair FILE\`. To retire it, switch it off. If it belongs to someone else, accept RB0591`
   return [createFinding('RB0591', [getClusterSectionName(topology), 'managers'], message, help)]
 }
 
@@ -75,16 +75,18 @@ export function checkRestoreWithoutRaftLog(
   const path = [getClusterSectionName(topology), 'managers']
   const { set: name, swarm } = newerSwarmLeftOut ?? chosen
   const loss = isNew
-    ? `the swarm is made anew from the playbook, also with edits that were never applied. Only the old one had the earlier releases, and the secrets and nodes' labels that were made by hand`
+    ? 'the swarm is re-created from the playbook, including edits that were never applied. Earlier releases, and manually created secrets and node labels, are not restored'
     : `the swarm comes back without the configs and secrets of the later backup ${name}`
   const wayBack = chosen.parts.includes('swarm')
-    ? `those come back only on a manager ${swarm.host} at ${swarm.address}`
-    : 'the backup has no raft log, so make those again by hand'
+    ? `these can only be restored on a manager named ${swarm.host} at ${swarm.address}`
+    : 'the backup has no raft log, so re-create these by hand'
   const earlier =
     isNew && earlierSwarmSet !== undefined
       ? `. To get an earlier state of them, and of all data: \`runbook restore FILE --backup ${earlierSwarmSet}\``
       : ''
-  const help = topology.original ? 'declare in the playbook what the copy needs of them' : wayBack + earlier
+  const help = topology.original
+    ? 'if the copy needs these objects, declare them in the playbook'
+    : wayBack + earlier
   const refusals =
     newerSwarmLeftOut && !isNamed ? checkRaftLogIsNotPassedOver(topology, facts, newerSwarmLeftOut) : []
   return [

@@ -27,11 +27,11 @@ export function factsWithoutReplicas(facts: Facts, replicas: readonly ReplicaSpe
 export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly ReplicaSpec[]): Step {
   if (restore.kind !== 'restore.dtr' || outdated.length === 0) return restore
   const replicaKeys = outdated.map(replica => factKey(dtrReplicaQuery(replica)))
-  const names = outdated.map(({ id, host }) => `${id} on ${host}`).join(', ')
+  const names = outdated.map(({ host }) => host).join(', ')
   const firstAfterFetch = restore.run.findIndex(op => 'fetch' in op) + 1
   return {
     ...restore,
-    title: `${restore.title}, after deleting the older replica ${names}`,
+    title: `${restore.title}, after deleting the older replica on ${names}`,
     requires: [
       ...restore.requires.filter(check => !replicaKeys.includes(factKey(check))),
       ...outdated.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),

@@ -65,7 +65,7 @@ function buildSteps(
     buildServiceStep(service, member.host, {
       ...common,
       kind: 'service.trial',
-      title: `Test-restore ${describeDataPart(part)} next to the live one`,
+      title: `Test-restore ${describeDataPart(part)} next to the live data`,
       notes: [`started by: ${withoutStrictness(trial)}`, `loaded by: ${withoutStrictness(load)}`],
       run: [
         buildServiceRestoreTrialOp('prepare', service, member, scratch, megabytes),

@@ -14,7 +14,7 @@ export function checkSnapshotCommand(
   const declared = findSnapshotRestore(topology)
   const stored = `backup ${backupName} names \`${images.restore.join(' ')}\` on ${images.host} to restore its snapshot`
   if (!declared) {
-    const help = 'if that command is yours, write it under backup.images.snapshot'
+    const help = 'if you trust that command, add it under backup.images.snapshot'
     return [createFinding('RB0531', path, `${stored}, and the playbook has no such command`, help)]
   }
   if (declared.host === images.host && isDeepStrictEqual(declared.restore, images.restore)) return []

@@ -92,7 +92,7 @@ export const SET_ASIDE = 'is set aside as'
 /** Starts a step's note about old data that stays on a host but is no longer used. The restore's summary repeats such notes. */
 export const LEFT_BEHIND = 'is left behind:'
 
-export const SEE_OTHER_SETS = '`runbook backup list FILE` shows the backups that do'
+export const SEE_OTHER_SETS = '`runbook backup list FILE` shows which backups have it'
 
 export function getDataPathInStore(
   { set: backupSet }: RestoreSource,
@@ -337,7 +337,7 @@ export function buildRestoreDtrStep(
     ...install,
     id: `restore.dtr@${replica.host}`,
     kind: 'restore.dtr',
-    title: `Restore the registry's metadata from backup ${source.set.set} as replica ${replica.id} on ${replica.host}`,
+    title: `Restore DTR's metadata from backup ${source.set.set} on ${replica.host}`,
     run: [
       ...install.run.slice(0, installIndex),
       buildFetchArchiveOp(source, 'dtr'),
@@ -427,7 +427,7 @@ export function withNfsExport({ topology, facts }: Context, restored: Step): rea
       ...restored,
       id: `restore.export@${host}`,
       kind: 'restore.export',
-      title: `Make the restored registry keep its images in ${storage.url}, mounted with ${storage.options}`,
+      title: `Connect the restored DTR to ${storage.url}, mounted with ${storage.options}`,
       needs: [restored.id],
       run: [
         {

@@ -85,8 +85,8 @@ export function listRestorableData(
 
 function describeNewSwarm(source: RestoreSource, pending: readonly Step[]): string {
   const objects = nameCreatedObjects(pending, source.set)
-  const madeByHand = objects === undefined ? '' : `, with what was made by hand (${objects})`
-  return `the swarm, made anew from the playbook${madeByHand}`
+  const madeByHand = objects === undefined ? '' : `, with the manually created objects (${objects})`
+  return `the swarm, re-created from the playbook${madeByHand}`
 }
 
 /** Lists the contents of the backup (such as the swarm, the images or a volume), and whether this plan restores each item. */
@@ -103,7 +103,7 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
     if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.newSwarm'))
       return { name: describeNewSwarm(source, pending), isRestored: true }
     if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.objects'))
-      return { name: 'what was made by hand, and the swarm still lacks', isRestored: true }
+      return { name: 'manually created objects that the swarm is still missing', isRestored: true }
     const isRestored = pending.some(step => kinds.includes(step.kind))
     const laterSet = isRestored && part === 'swarm' && backupSet.swarm.laterSet
     return { name: laterSet ? `${name}, from the later backup ${laterSet}` : name, isRestored }

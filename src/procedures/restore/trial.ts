@@ -107,7 +107,12 @@ function checkTrialRestoreCanRun(
   { volume, part }: VolumeRestore,
 ): Finding | [] {
   const refuse = (why: string, help: string) =>
-    createFinding('RB1462', getVolumePlaybookPath(volume), `${part.name} cannot be tried: ${why}`, help)
+    createFinding(
+      'RB1462',
+      getVolumePlaybookPath(volume),
+      `${part.name} cannot be test-restored: ${why}`,
+      help,
+    )
   if (!canRestoreVolumeFromPart(volume, part)) {
     const { why, help } = explainWhyDumpCannotBeLoaded(volume, part)
     return refuse(why, help)
@@ -115,8 +120,8 @@ function checkTrialRestoreCanRun(
   if (part.how === 'copy') return []
   const service = findDumpingService(volume)?.spec.Name ?? ''
   const isDeployed = readVolumeUses(topology, facts)?.services?.[service]
-  const notDeployed = `no manager shows service ${service}, which loads its dump`
-  return isDeployed ? [] : refuse(notDeployed, '`runbook status FILE` says what to do')
+  const notDeployed = `no manager reports service ${service}, which loads its dump`
+  return isDeployed ? [] : refuse(notDeployed, 'run `runbook status FILE` for the next step')
 }
 
 function buildTrialSteps(
@@ -145,7 +150,7 @@ function buildTrialSteps(
     ...common,
     id: `volume.trial@${host}:${volume.name}`,
     kind: 'volume.trial',
-    title: `Test-restore ${describeDataPart(part)} next to the live one`,
+    title: `Test-restore ${describeDataPart(part)} next to the live data`,
     run: [
       ...removeLoader,
       volumeScriptOp(host, beginScript, 'begin', listDiskSpaceArgs(volumeRestore), long),

@@ -61,7 +61,7 @@ function placeService(
   backupSet: BackupSet,
   { volumes, hasOneTask, runsOnce }: ServiceNeeds,
 ): { readonly pin?: HostName; readonly obstacle?: string } {
-  if (topology.original) return { obstacle: 'a copy must not do the work of its original' }
+  if (topology.original) return { obstacle: "a copy must not do the original cluster's work" }
   if (runsOnce) return { obstacle: 'it would run once more' }
   if (volumes.length === 0) return {}
   const queries = listVolumeCopyQueries(topology, backupSet)
@@ -182,9 +182,16 @@ function forecastMissingObjects(topology: Topology, facts: Facts, backupSet: Bac
     return why ? `${object} (${why})` : []
   })
   if (missing.length === 0) return []
-  const message = `the new swarm will lack ${missing.join(', ')}`
+  const message = `the new swarm will not have ${missing.join(', ')}`
   if (!topology.original) return [reportMissingObjects(topology, backupSet.set, message)]
-  return [createFinding(NOT_BACK, ['backup'], message, 'declare in the playbook what the copy needs of them')]
+  return [
+    createFinding(
+      NOT_BACK,
+      ['backup'],
+      message,
+      'if the copy needs these objects, declare them in the playbook',
+    ),
+  ]
 }
 
 /**

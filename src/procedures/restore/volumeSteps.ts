@@ -273,7 +273,7 @@ function buildRestoreStep(
     ...step,
     title: target.hasMovedHere
       ? `Keep the newer copy of volume ${name} on ${host}`
-      : `Use the copy of volume ${name} on ${host} again, of which the backup was made`,
+      : `Reuse volume ${name} on ${host}, from which the backup was made`,
     notes: ['it also has what was written there after the backup; a second restore replaces it by the set'],
     run: [hold, rehome],
     takes: { p50Seconds: 5, p90Seconds: 60 },
@@ -293,7 +293,7 @@ function buildCountStep(topology: Topology, manager: HostName, target: VolumeTar
     ...stepDefaults,
     id: `volume.count@${host}:${volume.name}`,
     kind: 'volume.count',
-    title: `Count ${part.name} in service ${user.spec.Name} on ${host}`,
+    title: `Check the restored data of ${part.name} in service ${user.spec.Name} on ${host}`,
     section: 'Restore',
     host,
     needs: [],

@@ -66,7 +66,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     if (!isWanted) continue
     const choice = part
       ? chooseTarget(topology, facts, located, part, source)
-      : { why: `set ${backupSet.set} does not have it`, help: SEE_OTHER_SETS }
+      : { why: `backup ${backupSet.set} does not have it`, help: SEE_OTHER_SETS }
     if (choice === undefined) continue
     if ('why' in choice) {
       const message = `volume ${volume.name} cannot be restored: ${choice.why}`
@@ -104,8 +104,8 @@ function chooseTarget(
     return { located, volume, part, host: survivor, hasMovedHere: true }
   if (survivor)
     return {
-      why: `${survivor} has newer data, but is no active node that meets the constraints of its services`,
-      help: `make ${survivor} such a node until the restore is done. To go on without that data, remove the volume there`,
+      why: `${survivor} has newer data, but is not an active node that meets the constraints of its services`,
+      help: `make ${survivor} an active node that meets the constraints until the restore is done. To continue without that data, remove the volume there`,
     }
   if (!canRestoreVolumeFromPart(volume, part)) return explainWhyDumpCannotBeLoaded(volume, part)
   const deployed = readVolumeUses(topology, facts)?.services
@@ -128,7 +128,7 @@ function chooseTarget(
 function explainWhyHostMayHideNewerData(facts: Facts, { volume }: Located, host: HostName): Obstacle {
   if (isEngineStopped(facts, host))
     return {
-      why: `${host} may still have newer data, which its stopped engine does not show`,
+      why: `${host} may still have newer data, but its Docker Engine is stopped`,
       help: `run \`systemctl start docker\` on ${host}, then run the restore again`,
     }
   return {
@@ -148,7 +148,7 @@ function explainWhyNoNodeCanTakeVolume(
   const why = `${subject} active node that answers and meets the constraints of its services`
   const helpToChoose = `choose one of ${eligibleHosts.join(', ')}, or change the constraints in the Compose file`
   if (eligibleHosts.length > 0) return { why, help: helpToChoose }
-  const generalHelp = 'change the constraints in the Compose file, or bring a node that meets them'
+  const generalHelp = 'change the constraints in the Compose file, or add a node that meets them'
   return { why, help: adviseConstraintForWorkingNode(topology, facts, volume) ?? generalHelp }
 }
 
@@ -167,7 +167,7 @@ function explainWhyServiceWouldLackOtherVolume(
   const leftBehind = staying.filter(hasDataOnOtherHost).find(sharesService)?.volume
   if (!leftBehind) return undefined
   return {
-    why: `on ${host} its service would lack the data of volume ${leftBehind.name}`,
+    why: `on ${host} its service would not have the data of volume ${leftBehind.name}`,
     help: `restore both, with --volume ${[...restoredNames, leftBehind.name].join()}, or declare ${leftBehind.key} \`disposable\``,
   }
 }
@@ -185,7 +185,7 @@ function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): read
   const normallyWritable = otherNamedMounts.filter(mount => !mount.ReadOnly)
   const nested = normallyWritable.filter(({ Target }) => pathPrefix && Target?.startsWith(pathPrefix))
   return nested.map(({ Source = '', Target = '' }) => {
-    const dumpLoadMayFail = `the load of volume ${volume.name} may have to write to ${Source}, which is mounted inside of it at ${Target} and is read-only meanwhile`
+    const dumpLoadMayFail = `loading volume ${volume.name} may need to write to ${Source}, which is mounted inside it at ${Target} and is read-only during the load`
     const help = `if the load does not write to ${Target}, accept RB1451`
     return createFinding('RB1451', getVolumePlaybookPath(volume), dumpLoadMayFail, help)
   })

@@ -97,7 +97,11 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
       ...(source.only ? [] : checkRedeployedServicesReachVolumes(topology, facts)),
       ...warnOfOtherRelease(topology, facts, source),
       ...listRunningImagesLostByRestore(topology, facts, source).map(({ service, lost, restored }) =>
-        createFinding('RB1456', ['stacks'], `${service} goes from ${lost} to ${restored || 'nothing'}`),
+        createFinding(
+          'RB1456',
+          ['stacks'],
+          `the image of ${service} changes from ${lost} to ${restored || 'nothing'}`,
+        ),
       ),
     ],
   }
@@ -122,8 +126,8 @@ export function adaptStackClientsToRestore(product: Product, { isStage, only, se
 function checkVolumeLocationsAreKnown(topology: Topology, facts: Facts): readonly Finding[] {
   const unlocated = locateVolumes(topology, facts).filter(({ is }) => is === 'unknown')
   return unlocated.map(({ volume }) => {
-    const message = `no manager says whether volume ${volume.name} is lost`
-    return createFinding('RB1446', ['stacks'], message, '`runbook status FILE` says what to do')
+    const message = `no manager reports whether volume ${volume.name} is lost`
+    return createFinding('RB1446', ['stacks'], message, 'run `runbook status FILE` for the next step')
   })
 }
 
@@ -195,7 +199,7 @@ function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): 
     const service = misplaced.find(({ spec }) => !deployed[spec.Name])
     const isVolumeIntact = located.is === 'home'
     if (!service || !isVolumeIntact) return []
-    const message = `the restore would start service ${service.key} without volume ${located.volume.name}, which lies on ${located.host}`
+    const message = `the restore would start service ${service.key} without volume ${located.volume.name}, which is on ${located.host}`
     const help = `give the service the constraint \`node.hostname == ${located.host}\` until the restore is done`
     return createFinding('RB1446', getVolumePlaybookPath(located.volume), message, help)
   })

@@ -12,8 +12,8 @@ import type { Caveat, Mark } from '../../products/backupSets/assessment.ts'
 
 const DOUBTS = [
   { code: DATABASE_CHANGED, doubt: 'has a database that changed during the copy' },
-  { code: DUMP_LACKS, doubt: 'lacks some data of the server' },
-  { code: UNCHECKED_PIPE, doubt: 'comes from a pipe whose failure would go unseen' },
+  { code: DUMP_LACKS, doubt: "is missing some of the server's data" },
+  { code: UNCHECKED_PIPE, doubt: 'comes from a shell pipeline that may have failed unnoticed' },
 ] as const
 
 /** Reports backed-up volumes and database dumps that may be incomplete, even though their checksums are correct. */
@@ -52,7 +52,7 @@ export function listMarksOfDoubts(
 export function checkDataIsWhole(topology: Topology, facts: Facts): readonly Finding[] {
   const records = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
   const parts = new Set(records.flatMap(({ incomplete = [], reset }) => (reset ? [] : incomplete)))
-  const help = `restore it from another backup, or add what the restore's log names and accept ${COPY_DIFFERS}`
+  const help = `restore it from another backup, or add the missing items from the restore's log and accept ${COPY_DIFFERS}`
   const ofRestores = [...parts].map(part =>
     createFinding(
       COPY_DIFFERS,

@@ -27,7 +27,7 @@ export function listMissingObjectQueries(topology: Topology, facts: Facts): read
 }
 
 export function reportMissingObjects(topology: Topology, backupName: string, message: string): Finding {
-  const help = `create the secrets and volumes that are missing, and run \`runbook restore FILE --backup ${backupName}\` again, which keeps what is there, and starts the services that waited for them. To do without the rest, accept ${NOT_BACK}`
+  const help = `create the missing secrets and volumes, and run \`runbook restore FILE --backup ${backupName}\` again. That keeps existing objects, and starts the services that were waiting. To do without the missing objects, accept ${NOT_BACK}`
   return asRiskUnlessAccepted(topology, createFinding(NOT_BACK, ['backup'], message, help))
 }
 
@@ -35,7 +35,7 @@ export function checkObjectsAreBack(topology: Topology, facts: Facts): readonly 
   return listRestoresWithGaps(topology, facts).flatMap(({ backupName, noted }) => {
     const present = lookUpAnswer(swarmObjectsQuery(pickStackManager(topology, facts)), facts)
     const missing = present === null ? [] : listAbsentObjects(noted, present ?? {})
-    const message = `the restored swarm ${present ? 'lacks' : 'may still lack'} ${missing.join(', ')}`
+    const message = `the restored swarm ${present ? 'is missing' : 'may still be missing'} ${missing.join(', ')}`
     return missing.length === 0 ? [] : reportMissingObjects(topology, backupName, message)
   })
 }

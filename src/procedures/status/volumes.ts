@@ -93,7 +93,7 @@ export function listVolumeProblems(topology: Topology, facts: Facts): readonly P
     if (located.is === 'lost') return { text: `volume ${volume.name} ${located.why}` }
     if (located.is !== 'stranded') return []
     return {
-      text: `volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`,
+      text: `volume ${volume.name} is on ${located.host}, but its service runs on ${runsOn.join(', ')}`,
     }
   })
 }

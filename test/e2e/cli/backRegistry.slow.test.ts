@@ -63,7 +63,7 @@ it('a join that failed and the one before it are undone: one removed through the
   const code = await back()
   expect({ code, err: captured.err.slice(-600) }).toMatchObject({ code: 0 })
   expect(members()).toEqual(['d1'])
-  expect(captured.out).toMatch(/Undo: Join replica \S+ \[cannot be undone\] +d2/)
+  expect(captured.out).toMatch(/Undo: Add a DTR replica \[cannot be undone\] +d2/)
   const removals = ran.filter(words => /runbook-dtr-leave/.test(words))
   expect(removals.join('\n')).toMatch(/remove[^]*--existing-replica-id/)
   expect(removals.every(words => words.startsWith('d1 '))).toBe(true)

@@ -85,7 +85,7 @@ afterAll(async () => {
 it('shows the plan and changes nothing where nobody agrees', async () => {
   const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const shown = await cluster.run(io => backup({ ...create, dryRun: true }, io))
-  expect(shown.out).toMatch(/Archive the swarm's state, with its engine stopped \[interrupts\] +m1/)
+  expect(shown.out).toMatch(/Stop Docker and archive the swarm's state \[interrupts\] +m1/)
   await expect(cluster.run(io => backup({ ...create, yes: false }, io))).rejects.toMatchObject({
     exit: 'unanswered',
   })

@@ -23,7 +23,7 @@ it('says in a dry run what goes, and that it does not come back', async () => {
   const { code, text } = await site.type('runbook collect registry-ha.yml --dry-run')
   expect(code).toBe(0)
   expect(text).not.toMatch(/nothing is irreversible|RB1058/)
-  expect(text).toMatch(/cannot be undone:? Delete the layers/)
+  expect(text).toMatch(/cannot be undone:? Delete the unused layers/)
   expect(text).toContain('0 of 9 blobs belong to no image and would be deleted')
 })
 

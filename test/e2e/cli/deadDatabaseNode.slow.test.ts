@@ -150,7 +150,7 @@ it('after the restore on another node, status says how to remove the dead one', 
   expect((await run('status wiki.yml')).text).toContain('add `absent: { nodes: [w1] }`')
   const edited = PLAYBOOK.replace(' w1: 192.0.2.4,', '').replace('[w1, w2]', '[w2]')
   writeFileSync(join(site.folder, 'wiki.yml'), `${edited}${STACKS}absent: { nodes: [w1] }\n`)
-  expect(await succeed('apply wiki.yml --yes')).toContain("Remove w1 from the swarm's list of nodes")
+  expect(await succeed('apply wiki.yml --yes')).toContain("Remove w1 from the swarm's node list")
 })
 
 it('one abandon gives up a restore that has left the dead node out', async () => {

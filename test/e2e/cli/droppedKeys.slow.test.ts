@@ -49,7 +49,7 @@ describe.skipIf((noHostOnLoopback ?? whyMissing('sudo')) !== undefined)(
       await run(file)
       expect(readKeys('ann')).toEqual(['shared', 'byHand', 'phone'].map(key))
       expect(readGroups('ann')).toEqual(['games', 'video'])
-      expect(await run(file, { dryRun: true })).not.toContain('Remove from')
+      expect(await run(file, { dryRun: true })).not.toContain('Remove entries that')
 
       await run(writePlaybook([{ group: { name: 'audio' } }], 'other'))
       expect(readKeys('ann')).toEqual(['byHand', 'phone'].map(key))

@@ -180,7 +180,7 @@ it('an upgrade leads the database back to a restored copy that the swarm has for
   site.simulation.clockMs += 60_000
   await succeed(`${RESTORE} --to w2`)
   Object.assign(site.simulation.shared, swarmOfStaleManager)
-  expect((await run('status wiki.yml')).text).toContain('lies on w2, but its service runs on w1')
+  expect((await run('status wiki.yml')).text).toContain('is on w2, but its service runs on w1')
   edit('node.role == worker', 'node.hostname == w2', 'blog.yml')
   edit("'26.1'", "'27.5'")
   expect(await succeed('apply wiki.yml --dry-run')).toMatch(/Upgrade Docker Engine.*adds node.hostname == w2/)

@@ -45,7 +45,7 @@ it('removes no node that has left the file, and refuses a plan that was saved be
   change({ w1: WORKERS.w1 })
   expect((await type('runbook apply plan.json --yes')).code).toBe(13)
   expect((await type('runbook plan shop.yml --detailed-exitcode')).code).toBe(0)
-  expect((await type('runbook plan shop.yml --prune')).text).toContain("Remove w2 from the swarm's list")
+  expect((await type('runbook plan shop.yml --prune')).text).toContain("Remove w2 from the swarm's node list")
 })
 
 it.each([
@@ -62,7 +62,7 @@ loadBalancer: { kind: haproxy, hosts: [lb1], registry: { name: registry.example.
   change({ ...WORKERS, w2: '198.51.100.42' })
   const { code, text } = await type('runbook apply shop.yml --yes')
   expect(text).toContain(
-    `w2 counts as a replaced machine: its address is now 198.51.100.42, and ${knownBy} knows it at 198.51.100.32`,
+    `w2 is treated as a replaced machine: its address is now 198.51.100.42, but ${knownBy} still has 198.51.100.32`,
   )
   expect(text).not.toContain('w1 counts as')
   expect(code, text).toBe(0)

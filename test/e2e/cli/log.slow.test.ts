@@ -59,7 +59,7 @@ it('logs 47 steps, one of them failing, in 40 lines that end with the reason', a
     .filter(line => !line.includes('still running'))
   expect(lines.length, log).toBeLessThanOrEqual(40)
   expect(log).toMatch(/ 1-8 +Install Docker Engine 19.03 \[d1 to d3, m1 to m3, w1, w2\]/)
-  expect(log).toMatch(/^::error title=Join replica \S+ on d2::exit code 1 on d2%0AFATA/m)
+  expect(log).toMatch(/^::error title=Add a DTR replica on d2::exit code 1 on d2%0AFATA/m)
   expect(lines.slice(-5).join('\n')).toMatch(
     /no space left on device\n +usually means: [^]*\nnext: runbook resume /,
   )

@@ -82,7 +82,7 @@ it('brings back what it can, and is at risk until the rest exists', async () => 
     expect.stringContaining('will lack secret token, service tools_mail'),
   ])
   expect(repair.text).toMatch(
-    /comes back: the swarm, made anew from the playbook, with what was made by hand \(config routes, network tools_default, service tools_proxy and 1 more\)/,
+    /comes back: the swarm, re-created from the playbook, with the manually created objects \(config routes, network tools_default, service tools_proxy and 1 more\)/,
   )
   expect(repair.text).not.toContain('hand-Pa55')
   expect(getNewSwarm()).toMatchObject({ configs: { routes: 'a: b' }, sharedNetworks: { tools_default: {} } })
@@ -98,7 +98,7 @@ it('brings back what it can, and is at risk until the rest exists', async () => 
   )
   getNewSwarm().secrets = ['token']
   const { text } = await succeed(site, 'runbook restore site.yml --backup night --yes-name site')
-  expect(text).toContain('comes back: what was made by hand')
+  expect(text).toContain('comes back: manually created objects')
   expect(findSpec('mail')).toBeDefined()
   await succeed(site, 'runbook backup create site.yml --yes')
   // What has come back may be removed again.
@@ -124,6 +124,6 @@ it('starts no such service in a copy', async () => {
   writeFileSync(join(site.folder, 'copy.yml'), copy)
   site.simulation.hosts['n1'] = createBareHost('n1', '198.51.101.11', { engine: '26.1.5' })
   const { text } = await succeed(site, 'runbook restore copy.yml --from site.yml --yes-name copy')
-  expect(text).toContain('service tools_proxy (a copy must not do the work of its original)')
+  expect(text).toContain("service tools_proxy (a copy must not do the original cluster's work)")
   expect([findSpec('proxy'), getNewSwarm().configs]).toEqual([undefined, { routes: 'a: b' }])
 })

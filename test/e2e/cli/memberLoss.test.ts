@@ -10,7 +10,7 @@ it('does not repair a member that cannot start for lack of its marker', async ()
   powerOn(site.simulation, 'r2')
   const { code, text } = await site.type('runbook recover registry-member-loss registry-ha.yml --yes')
   expect(code, text).toBe(12)
-  expect(text).toContain('cannot start on r2 without a marker')
+  expect(text).toContain('cannot start on r2 without its test file')
 })
 
 it.each(['unit', 'config', 'unfinished'] as const)(

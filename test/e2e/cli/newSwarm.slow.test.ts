@@ -100,7 +100,7 @@ it("a lost shop comes back on fewer hosts with other names, with the set's relea
   editPlaybook(site, /, w21(: [\d.]+)?/g, '')
   editFile(site, 'shop.yml', 'postgres:16', 'postgres:17')
   const { text } = await repair(site)
-  expect(text).toMatch(/RB0590.*Only the old one had.*point DNS.*An edit is waiting/)
+  expect(text).toMatch(/RB0590.*Earlier releases.*are not restored.*point DNS.*An edit is waiting/)
   expect(rowsOf(site)).toEqual(['tea'])
   const { stdout } = await site.type('runbook plan site.yml')
   expect(stdout).toMatch(/postgres:16.*postgres:17/)

@@ -51,7 +51,7 @@ async function loseShop(): Promise<Operated> {
 it('a new swarm gets the external network that was made by hand, with its settings', async () => {
   const site = await loseShop()
   const { text } = await succeed(site, 'runbook restore site.yml --yes-name site')
-  expect(text).not.toMatch(/RB1314|old one had: network/)
+  expect(text).not.toMatch(/RB1314|will not have network/)
   expect(Object.values(getSwarms(site.simulation)).map(swarm => swarm.sharedNetworks)).toMatchObject([
     { proxy: PROXY },
     { proxy: PROXY },

@@ -11,6 +11,6 @@ it.each([
     const site = await operate('registry-ha', `\nsteps: [${step}]\n`)
     onTestFinished(site.close)
     const { code, text } = await site.type('runbook plan registry-ha.yml --offline')
-    expect([code, text.includes('blocks 443/tcp, and so cuts off the clients')], text).toEqual([0, isClosed])
+    expect([code, text.includes('blocks 443/tcp, which cuts off the clients')], text).toEqual([0, isClosed])
   },
 )

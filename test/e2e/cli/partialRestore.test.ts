@@ -170,7 +170,7 @@ it('refuses images that turn out damaged while they download to a registry that 
   setImages({ 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a2' })
   await type(0, 'backup create site.yml --yes --backup first')
   setImages({ 'team/app:1': 'sha256:a1' })
-  expect(await type(12, 'restore site.yml')).toMatch(/Add the tags.*is corrupt/)
+  expect(await type(12, 'restore site.yml')).toMatch(/Add the missing tags.*is corrupt/)
 })
 
 it('points to restic in the plan once the last set is large', async () => {

@@ -80,11 +80,13 @@ it('marks the recipe that fits, shows its plan, and saves it without changing an
   const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const { file: _file, ...rest } = args
   const shown = await cluster.run(io => recover({ ...rest, scenario: 'dtr-ha.yml' }, io))
-  expect(shown.out).toMatch(/-> dtr-replica-loss[^]*1\. its containers are there and have stopped/)
+  expect(shown.out).toMatch(
+    /-> dtr-replica-loss[^]*1\. if the replica's containers or Docker Engine have stopped/,
+  )
   expect(shown.err).toContain('next: runbook recover dtr-replica-loss dtr-ha.yml --dry-run')
   const plan = await cluster.run(io => recover({ ...args, dryRun: true, out: 'back.json' }, io))
   expect(plan.code).toBe(0)
-  expect(plan.out).toMatch(/\+ Start replica \S+ +d2,/)
+  expect(plan.out).toMatch(/\+ Start the DTR replica +d2,/)
   expect(readFileSync(join(cluster.folder, 'back.json'), 'utf8')).toContain('"dtr.start@d2"')
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
 })
@@ -131,7 +133,7 @@ it('makes a new plan of a recovery by its own recipe', async () => {
   failingCommands = /^$/
   const { output, parallel, runsDir } = args
   const done = await cluster.run(io => resume({ output, parallel, runsDir, replan: true }, io), ['dtr-ha'])
-  expect(done.out).toContain('Rebuild the registry from replica')
+  expect(done.out).toContain('Rebuild DTR from the replica on')
   expect(done.out).toMatch(/dtr-ha: done, \d+ changes?/)
   expect(done.code).toBe(0)
 })

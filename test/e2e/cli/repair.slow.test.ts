@@ -155,7 +155,7 @@ it('gives no healthy manager a certificate that waits', async () => {
   site.reinstall(['w1'])
   const { text } = await site.type('runbook repair dtr-ha.yml --dry-run')
   expect(text).toContain('Join as a worker')
-  expect(text).not.toContain("serve the playbook's certificate")
+  expect(text).not.toContain("Switch UCP to the playbook's certificate")
 })
 
 it('retires no healthy member that the playbook lists as absent', async () => {

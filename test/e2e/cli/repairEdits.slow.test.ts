@@ -21,8 +21,8 @@ it('restores DTR, and leaves settings, certificates and custom steps of healthy 
   chmodSync(join(site.folder, 'files/ucp-key.pem'), 0o600)
   site.reinstall(['d1', 'd2', 'd3'])
   const { code, text } = await site.type('runbook repair dtr-ha.yml --commands')
-  expect(text).toContain("Restore the registry's metadata")
-  expect(text).not.toMatch(/default_new_user_role|serve the playbook's certificate|motd/)
+  expect(text).toContain("Restore DTR's metadata")
+  expect(text).not.toMatch(/default_new_user_role|Switch UCP to the playbook's certificate|motd/)
   expect(code, text).toBe(0)
 })
 

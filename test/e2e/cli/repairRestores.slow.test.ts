@@ -71,7 +71,7 @@ it.each([
 ])('names the release that a restore loses with %s', async (_, tag, notice) => {
   const site = await loseManagerAfterRelease(tag)
   expect((await site.type('runbook repair stack.yml --yes', null)).text).toMatch(
-    /A release is lost: shop_web goes from nginx:1.28-alpine to nginx:1.27-alpine\. That was not confirmed/,
+    /A release is lost: the image of shop_web changes from nginx:1.28-alpine to nginx:1.27-alpine\. That was not confirmed/,
   )
   const { code, text } = await site.type('runbook repair stack.yml')
   expect([code, getWebImage(site)], text).toEqual([0, 'nginx:1.27-alpine'])

@@ -144,7 +144,7 @@ describe('growing and shrinking', () => {
 })
 
 describe('dead replicas without a successor', () => {
-  const ONE_CALL = /Remove failed replica \w+ on d\d and failed replica \w+ on d\d for good/
+  const ONE_CALL = /Remove the failed replica on d\d and the failed replica on d\d for good/
 
   it('are removed by one call in a repair, and then leave the pool', async () => {
     const site = await installFive()

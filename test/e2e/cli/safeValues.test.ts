@@ -111,7 +111,7 @@ describe('a variable', () => {
 
 it('refuses a pattern as a path', async () => {
   const playbook = 'steps: [{ name: Clear, file: { path: /srv/*.csv, state: absent } }]'
-  await expect(planned(playbook)).rejects.toThrow('is not a pattern')
+  await expect(planned(playbook)).rejects.toThrow('is not expanded')
 })
 
 it('downloads a file without a checksum again if its URL changes', async () => {

@@ -374,7 +374,7 @@ describe("a cluster's id", () => {
   it('is noted after the steps that may create it', async () => {
     const { type, edit } = await openSite('', operate)
     edit(writePlaybook('') + CREATE)
-    expect(await type('apply --dry-run', 0)).toMatch(/Stream n1 .*Note which cluster db is/)
+    expect(await type('apply --dry-run', 0)).toMatch(/Stream n1 .*Record the cluster id of db/)
   })
 
   it('that no member has ever printed does not hold back a corrected setting', async () => {
@@ -458,7 +458,7 @@ describe('data that is loaded into the running service', () => {
     events.length = 0
     expect(await type('backup trial --service other --yes', 12)).toContain('no service other to test-restore')
     expect(await type('backup trial --yes', 0)).toMatch(
-      /Test-restore .* next to the live one \[n3\].*db: test-restored in \S+, with 1 row/,
+      /Test-restore .* next to the live data \[n3\].*db: test-restored in \S+, with 1 row/,
     )
     expect(events).toEqual([])
     expect(await type('status', 0)).toContain('test-restored')

@@ -190,7 +190,7 @@ it("never sends an open registry's spare host to production's storage", async ()
   await succeed(site, 'runbook new drill --playbook registry-ha.yml --scenario backup --yes')
   await succeed(site, DRILL)
   expect((await succeed(site, DRILL)).text).toMatch(
-    /done: (Put the|Restore missing) images .*images: verified/,
+    /done: (Put the|Restore the missing) images .*images: verified/,
   )
   expect(sent.filter(line => line.includes('198.51.100.') && !line.startsWith('runbook-copy-look'))).toEqual(
     [],

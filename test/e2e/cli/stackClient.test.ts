@@ -34,7 +34,7 @@ it("a job is refused by the manager's client, not by the engine's version", asyn
   arrange('20.10.24', 'deploy: { mode: replicated-job }')
   const refused = await site.type('runbook apply site.yml --yes')
   expect(refused.code).toBe(12)
-  expect(refused.text).toContain("Docker's client 20.10.24 on m1 refuses compose.yml:3: Unknown mode")
+  expect(refused.text).toContain('the Docker CLI 20.10.24 on m1 rejects compose.yml:3: Unknown mode')
   arrange('29.5.2', 'deploy: { mode: replicated-job }')
   expect(await site.type('runbook plan site.yml')).toMatchObject({
     code: 0,

@@ -95,7 +95,7 @@ it.each([
   })
   expect(
     (await planChange(shop(1), shop(2))).includes(
-      'this update of service web of stack shop will find no place',
+      'this update of service web of stack shop cannot schedule its tasks',
     ),
   ).toBe(isWarned)
 })
@@ -106,7 +106,7 @@ it('names a port that another service has, until --prune removes that one', asyn
     string,
   ]
   expect(await planChange({ shop: old }, { shop: old, blog: renamed })).toContain(
-    'service blog_web publishes port 80/tcp, which service shop_old has',
+    'service blog_web publishes port 80/tcp, which service shop_old already uses',
   )
   expect(await planChange({ shop: old }, { shop: renamed })).toContain('RB1327')
   expect(await planChange({ shop: old }, { shop: renamed }, ' --prune')).not.toContain('RB1327')
@@ -115,7 +115,7 @@ it('names a port that another service has, until --prune removes that one', asyn
 it('names a host port for which the nodes do not suffice', async () => {
   const shop = `{ a: { image: web, ${HOST_PORT} }, b: { image: web, ${HOST_PORT}, deploy: { mode: global } } }`
   expect(await planChange({}, { shop })).toContain(
-    'services shop_a, shop_b need port 80/tcp of the host for 3 tasks',
+    'services shop_a, shop_b need host port 80/tcp for 3 tasks',
   )
 })
 

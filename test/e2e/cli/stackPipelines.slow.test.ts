@@ -206,7 +206,7 @@ it('a return is refused to a release that failed, or whose secret was pruned', a
   await apply('--prune')
   for (const [release, why] of [
     [1, 'the swarm no longer has secret shop_token_v1'],
-    [2, 'that release has never come up'],
+    [2, 'that release never started successfully'],
     [9, 'the swarm keeps no such release'],
   ] as const) {
     const { code, text } = await type(`rollback --stack shop --to ${release} -f pipe.yml --yes`)

@@ -69,9 +69,11 @@ afterAll(() => site.close())
 describe('a plan says which services are left without a place', () => {
   it('by a drain', async () => {
     const text = await planEdited('places.yml', 'w1: { labels', 'w1: { availability: drain, labels')
-    expect(text).toContain('service db of stack shop has no place: w1 is drained')
-    expect(text).toContain('it needs another active node with node.labels.disk == ssd')
-    expect(text).toContain('service web of stack shop has no place for 1 of its 2 tasks: w1 is drained')
+    expect(text).toContain('service db of stack shop has no suitable node: w1 is drained')
+    expect(text).toContain('the service needs another active node with node.labels.disk == ssd')
+    expect(text).toContain(
+      'service web of stack shop has no suitable node for 1 of its 2 tasks: w1 is drained',
+    )
     expect(text).not.toContain('service cache')
   })
 
@@ -79,13 +81,15 @@ describe('a plan says which services are left without a place', () => {
     const withoutW2 = /^ {2}w2: .*\n|, w2/gm
     expect(await planEdited('places.yml', withoutW2, '')).not.toContain('no place')
     const text = await planEdited('places.yml', withoutW2, '', ' --prune')
-    expect(text).toContain('service web of stack shop has no place for 1 of its 2 tasks: w2 is removed')
+    expect(text).toContain(
+      'service web of stack shop has no suitable node for 1 of its 2 tasks: w2 is removed',
+    )
     expect(text).not.toContain('service db')
   })
 
   it('by an upgrade', async () => {
     const text = await planEdited('places.yml', "version: '20.10'", "version: '23.0'")
-    expect(text).toContain('service db of stack shop has no place while the engine on w1 is upgraded')
+    expect(text).toContain('service db of stack shop has no suitable node while the engine on w1 is upgraded')
     expect(text).not.toMatch(/service cache|service db[^.]{0,50} on w2|engine on m1 is/)
   })
 })

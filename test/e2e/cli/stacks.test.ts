@@ -159,7 +159,7 @@ describe('the life of a stack', () => {
   it('a service that has left the file stays until --prune', async () => {
     editFile(site, COMPOSE, / {2}cache:\n {4}image.*\n.*\n/, '')
     await apply()
-    expect(await plan()).toContain('service cache of stack shop is in no Compose file, and stays')
+    expect(await plan()).toContain('service cache of stack shop is in no Compose file, but is still deployed')
     await apply(' --prune')
     expect(Object.keys(getShop()?.services ?? {})).toEqual(['shop_web'])
   })
@@ -176,7 +176,7 @@ describe('the life of a stack', () => {
 
   it('a stack that has left the playbook stays until --prune', async () => {
     editFile(site, 'stack.yml', /^stacks:[^]*(?=^backup)/m, 'stacks: {}\n')
-    expect(await plan()).toContain('stack shop has left the playbook, and stays')
+    expect(await plan()).toContain('stack shop is no longer in the playbook, but is still deployed')
     await apply(' --prune')
     expect(getShop()).toBeUndefined()
   })

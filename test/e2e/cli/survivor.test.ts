@@ -8,7 +8,6 @@ import { installForTest, succeed } from './operated.ts'
 it('repairs DTR only once the user has named one of the replicas that may have the newest data', async () => {
   const site = await installForTest('dtr-ha')
   const { simulation } = site
-  const kept = findReplicaId(simulation, 'd3')
   for (const host of ['d1', 'd3']) {
     const id = findReplicaId(simulation, host)
     const { containers, volumes } = ensureEngineState(simulation, host)
@@ -25,6 +24,6 @@ it('repairs DTR only once the user has named one of the replicas that may have t
   const wrong = await site.type(`${recover} --survivor d1 --yes`)
   expect([wrong.code, wrong.text]).toEqual([12, expect.stringContaining('the newest data is on d2 or d3')])
   const { text } = await succeed(site, `${repair} --survivor d3 --yes --verbose`)
-  expect(text).toContain(`Rebuild the registry from replica ${kept}`)
+  expect(text).toContain('Rebuild DTR from the replica on d3')
   expect(Object.keys(getSimulatedDtr(simulation)?.members ?? {})).toHaveLength(3)
 })

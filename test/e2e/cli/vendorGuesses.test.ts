@@ -30,7 +30,7 @@ describe('a wrong guess that guards nothing', () => {
     for (const start of ['UCP does not list', 'the swarm has no config', "DTR's health reports"])
       expect(text).toContain(`warning[RB1153] ${start}`)
     append(site, 'accept: [{ code: RB1153, query: dtr.registration, reason: all nodes pull }]')
-    expect((await succeed(site, 'runbook plan dtr-ha.yml')).text).not.toContain('Register the registry')
+    expect((await succeed(site, 'runbook plan dtr-ha.yml')).text).not.toContain('Register DTR')
   })
 
   it('excuses no failed command', async () => {

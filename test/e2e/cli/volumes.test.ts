@@ -152,7 +152,7 @@ describe('a plan', () => {
     const refused = await run('apply FILE --yes')
     expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('keep w1 active')])
     addToPlaybook('accept: [{ code: RB1442, reason: test data }]\n')
-    expect(await succeed('plan FILE')).not.toContain('Go on without the data')
+    expect(await succeed('plan FILE')).not.toContain('Continue without the data')
     untieDatabase()
     await succeed('apply FILE --yes')
     expect((await run('status FILE')).text).not.toContain('LOST')
@@ -170,7 +170,7 @@ describe('a plan', () => {
     untieDatabase()
     addToPlaybook(`accept: [{ code: RB1442, ${scope}, reason: test data }]\n`)
     const plan = await run('plan FILE')
-    expect([plan.code, plan.text.includes('Go on without the data')]).toEqual([code, code === 0])
+    expect([plan.code, plan.text.includes('Continue without the data')]).toEqual([code, code === 0])
   })
 
   it.each([
@@ -583,7 +583,7 @@ describe('a backup', () => {
     editPlaybook(site, ...WITH_STOP)
     const { code, text } = await run('backup create FILE --yes --backup night')
     expect([code, text]).toEqual([15, expect.not.stringContaining('Stop shop_web [m1]')])
-    expect(text).toMatch(/Test the store before stack shop is stopped \S+ FAILED/)
+    expect(text).toMatch(/Test the backup store before stack shop is stopped \S+ FAILED/)
   })
 
   it('of data that has shrunk is marked and prunes nothing, and the backup set before brings the data back', async () => {
@@ -656,7 +656,7 @@ describe('a restore', () => {
   it('of the managers neither waits for the node that a volume has left, nor keeps its old entry', async () => {
     await moveDatabaseAfterBackup()
     site.reinstall(['m1'])
-    expect(await followStatus()).toContain('Make w1 leave the lost swarm')
+    expect(await followStatus()).toContain('Leave the lost swarm on w1')
     const nodes = Object.values(getSwarms(site.simulation)).flatMap(swarm => Object.values(swarm.nodes))
     expect(nodes.map(({ hostname }) => hostname).sort()).toEqual(['m1', 'w1', 'w2'])
     expect(await succeed('plan FILE')).toContain('no changes')
@@ -671,7 +671,7 @@ describe('a restore', () => {
     const service = getService('shop_db')
     if (service) Object.assign(service, { spec: withPin(service.spec, 'w1'), firstOn: 'w1' })
     expect((await run('status FILE')).text).toMatch(
-      /DATA LOST.*shop_orders lies on w2, but its service runs on w1/s,
+      /DATA LOST.*shop_orders is on w2, but its service runs on w1/s,
     )
     editFile(site, COMPOSE, 'node.role == worker', 'node.hostname == w2')
     await succeed('apply FILE --yes')
@@ -940,7 +940,7 @@ describe('data outside of its volume', () => {
       "postgresql/data', '/srv/base:/var/lib/postgresql/data/base']",
     )
     const { code, text } = await run('restore FILE --volume orders')
-    expect([code, text]).toEqual([12, expect.stringMatching(/RB1451.*may have to write to \/srv\/base/)])
+    expect([code, text]).toEqual([12, expect.stringMatching(/RB1451.*may need to write to \/srv\/base/)])
   })
 })
 

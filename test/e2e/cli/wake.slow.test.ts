@@ -28,7 +28,7 @@ it('starts a stopped cluster first, then applies a playbook that has changed sin
   expect(advice.err.match(/^next: .*/gm)).toEqual(['next: runbook repair changed.yml'])
 
   const shown = await cluster.run(io => apply({ ...args, dryRun: true }, io))
-  expect(shown.out).toMatch(/Start Docker Engine, also at boot +d1 to d3, m1 to m3/)
+  expect(shown.out).toMatch(/Start and enable Docker Engine +d1 to d3, m1 to m3/)
   expect(shown.out).not.toMatch(/Install|Join/)
   expect(isEngineUp(simulation, 'm1')).toBe(false)
 

@@ -147,7 +147,7 @@ describe.skipIf(noServer !== undefined || !isLong)('schedules', () => {
         `schedules on bare hosts: ${JSON.stringify(bare)}\nafter apply: ${JSON.stringify(applied)}\n`,
       )
       expect(bare.find(({ name }) => name === 'drift')?.wrong).toContain(
-        'would run: Install UCP 3.2.6 on m1, which starts the swarm',
+        'would run: Install UCP 3.2.6 on m1, creating the swarm',
       )
       expect(applied.map(({ code }) => code)).toEqual([0, 0, 0])
       expect(backups.length).toBeGreaterThan(0)

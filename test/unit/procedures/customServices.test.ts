@@ -53,8 +53,8 @@ function observe(first: { id?: Json; leader?: Json; client?: Json }) {
 }
 
 it.each([
-  ['could not tell its cluster', { id: { id: 'untold', hasId: false } }, 'unknown'],
-  ['could not tell whether it leads', { leader: { passes: null } }, 'unknown'],
+  ['could not report its cluster id', { id: { id: 'untold', hasId: false } }, 'unknown'],
+  ['could not report whether it is the leader', { leader: { passes: null } }, 'unknown'],
   ['serves no client', { client: { passes: false } }, 'degraded'],
 ])('a healthy member that %s is not ok, and holds a restart back', (text, answers, state) => {
   const { member, row } = observe(answers)

@@ -50,7 +50,7 @@ it.each([
   ['ucp.drain', 'place'],
 ] as const)('refuses a stage with %s', (kind, property) => {
   expect(check('dtr.join', kind)).toEqual([
-    `this stage would change the ${property} of a healthy member: ${kind}`,
+    `this repair would change the ${property} of a healthy member: ${kind}`,
   ])
 })
 

@@ -11,7 +11,7 @@ describe('two steps that undo each other', () => {
   it('are a firewall rule, and the whole configuration of nftables', async () => {
     expect(
       await check('firewall: { ports: [80] }', 'file: { path: /etc/nftables.conf, content: a }'),
-    ).toEqual([expect.stringMatching(/RB0979 .*'B' writes whole/)])
+    ).toEqual([expect.stringMatching(/RB0979 .*'B' overwrites/)])
   })
 
   it.each([
@@ -36,7 +36,7 @@ describe('two steps that undo each other', () => {
       'mount: { path: /a, source: /dev/b, type: xfs }',
       '/dev/b',
     ],
-    ['sysctl: { name: a.b, value: 1 }', 'sysctl: { name: a.b, value: 2 }', 'another text'],
+    ['sysctl: { name: a.b, value: 1 }', 'sysctl: { name: a.b, value: 2 }', 'different content'],
     ['system: { timezone: UTC }', 'system: { timezone: Europe/Rome }', 'the timezone'],
     [
       'git: { url: /a, path: /srv/a, version: v1 }',
@@ -44,7 +44,11 @@ describe('two steps that undo each other', () => {
       'checkout /srv/a',
     ],
     ['firewall: { ports: [80] }', 'firewall: { ports: [80/tcp], state: absent }', 'rule for 80/tcp absent'],
-    ["cron: { name: a, schedule: '@daily', command: a }", 'cron: { name: a, state: absent }', 'it removes'],
+    [
+      "cron: { name: a, schedule: '@daily', command: a }",
+      'cron: { name: a, state: absent }',
+      'this step removes',
+    ],
     [
       'file: { path: /srv/a, content: a }',
       `download: { url: 'https://x.example', path: /srv/a, sha256: ${'ab'.repeat(32)} }`,
@@ -53,14 +57,14 @@ describe('two steps that undo each other', () => {
     [
       "file: { path: /srv/a, content: a, mode: '0644' }",
       "permissions: { path: /srv/a, mode: '0600' }",
-      'mode 0600',
+      'mode of /srv/a to 0600',
     ],
     [
       'file: { path: /srv/a/b, content: a, owner: a }',
       'permissions: { path: /srv/a, owner: b, recursive: true }',
-      'owner b',
+      'owner of /srv/a/b to b',
     ],
-    ['file: { path: /srv/a, content: a }', 'replace: { path: /srv/a, match: a }', 'writes whole'],
+    ['file: { path: /srv/a, content: a }', 'replace: { path: /srv/a, match: a }', 'overwrites'],
     ['line: { path: /srv/a, line: a }', 'replace: { path: /srv/a, match: a, with: b }', 'undo each other'],
     [
       "block: { path: /a, content: a, marker: '#{mark}' }",

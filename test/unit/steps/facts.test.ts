@@ -187,7 +187,9 @@ describe('facts of a playbook', () => {
     const plan = compilePlan(topology, 'x', products, new Map())
     expect(forecastPlan(plan, new Map()).map(({ will }) => will)).toEqual(['depend', 'depend'])
     const observed = collectFindings(topology, products, new Map()).filter(({ code }) => code === 'RB0909')
-    expect(observed[0]).toMatchObject({ message: "'facts.release' is told by a, and it did not say" })
+    expect(observed[0]).toMatchObject({
+      message: "'facts.release' is told by a, and that host did not answer",
+    })
   })
 
   it('refuse the plan where the command fails without a default', async () => {
@@ -468,7 +470,7 @@ describe('facts of a playbook', () => {
       ],
       [
         `${known()}steps: [{ name: Use, file: { path: /x, content: "\${{ facts.made }}" } }, ${made}]\n`,
-        "RB0921 'Use' uses 'facts.made', which is known only after 'Install', and does not come after that",
+        "RB0921 'Use' uses 'facts.made' too early: that fact is known only after 'Install'",
       ],
       [
         known() + using('file: { path: "/x/${{ facts.made }}", content: x }'),

@@ -113,8 +113,14 @@ describe('groups', () => {
   it.each([
     [`{ name: All, atOnce: 0, steps: [${file('one')}] }`, 'RB0126 '],
     [`{ name: All, atOnce: some, steps: [${file('one')}] }`, 'RB0125 '],
-    ['{ name: All, atOnce: 1, pause: { message: go? } }', "RB0903 'atOnce' goes with 'steps'"],
-    ['{ name: All, mayFail: 1, pause: { message: go? } }', "RB0903 'mayFail' goes with 'steps'"],
+    [
+      '{ name: All, atOnce: 1, pause: { message: go? } }',
+      "RB0903 'atOnce' is only allowed together with 'steps'",
+    ],
+    [
+      '{ name: All, mayFail: 1, pause: { message: go? } }',
+      "RB0903 'mayFail' is only allowed together with 'steps'",
+    ],
     [
       `{ name: All, pause: { message: go? }, steps: [${file('one')}] }`,
       "RB0901 'All' is a group of steps, so it cannot have 'pause'",
@@ -125,7 +131,7 @@ describe('groups', () => {
     ],
     [
       `{ name: All, steps: [${file('one')}] }, ${file('one')}`,
-      "RB0902 a step before it is called 'one' already",
+      "RB0902 an earlier step is already called 'one'",
     ],
   ])('%s is refused', async (steps, words) => {
     const observed = await told(`steps: [${steps}]\n`)

@@ -64,10 +64,10 @@ describe('custom steps that are wrong', () => {
       ['1', 'cafe', 'gro-e-2', long].map(slug => `step.file@d1:${slug}`),
     )
     expect(await listDiagnostics(['Запуск!', 'запуск'].map(step).join(''))).toEqual([
-      "RB0902:11 'Запуск!' before it comes to the same id: only letters and digits count",
+      "RB0902:11 the earlier step 'Запуск!' gets the same id, because only letters and digits count",
     ])
     expect(await listDiagnostics(step('—', 0))).toEqual([
-      "RB0902:10 '—' has no letter and no digit, of which the step's id is made",
+      "RB0902:10 '—' has no letter or digit, so no step id can be made from it",
     ])
   })
 
@@ -79,11 +79,11 @@ describe('custom steps that are wrong', () => {
     ],
     [
       '  - { name: Do it, pause: { message: x } }\n  - { name: do-it, pause: { message: x } }\n',
-      "RB0902:11 'Do it' before it comes to the same id: only letters and digits count",
+      "RB0902:11 the earlier step 'Do it' gets the same id, because only letters and digits count",
     ],
     [
       '  - { name: Do it, pause: { message: x } }\n  - { name: Do it, pause: { message: x } }\n',
-      "RB0902:11 a step before it is called 'Do it' already",
+      "RB0902:11 an earlier step is already called 'Do it'",
     ],
     ['  - { name: a, file: { path: /x } }\n', "RB0903:10 a file has either 'content' or 'source'"],
     [
@@ -92,11 +92,11 @@ describe('custom steps that are wrong', () => {
     ],
     [
       '  - { name: a, when: host.name, pause: { message: x } }\n',
-      "RB0904:10 'host.name' is no condition but gives string",
+      "RB0904:10 'host.name' must be true or false, but gives string",
     ],
     [
       '  - { name: a, when: "${{ true }}", pause: { message: x } }\n',
-      "RB0904:10 'when' is an expression as it is",
+      "RB0904:10 'when' is already an expression",
     ],
     [
       '  - { name: a, file: { path: /x, content: "${{ vars.prt }}" } }\n',
@@ -116,65 +116,68 @@ describe('custom steps that are wrong', () => {
     ],
     [
       '  - { name: a, file: { path: /x, content: "port = {{ vars.port }}" } }\n',
-      "RB0907:10 '{{ vars.port }}' is no expression and would stay as it is",
+      "RB0907:10 '{{ vars.port }}' is not an expression, so it would be used literally",
     ],
     [
       '  - name: a\n    file:\n      path: /x\n      content: "{{ .Names }} {{ port }}"\n',
-      "RB0907:13 '{{ port }}' is no expression and would stay as it is",
+      "RB0907:13 '{{ port }}' is not an expression, so it would be used literally",
     ],
     [
       '  - { name: a, forEach: [b], file: { path: "/{{ item }}", content: x } }\n',
-      "RB0907:10 '{{ item }}' is no expression",
+      "RB0907:10 '{{ item }}' is not an expression",
     ],
     [
       '  - { name: a, command: { argv: [x, "{{host.name}}"], creates: /x } }\n',
-      "RB0907:10 '{{host.name}}' is no expression",
+      "RB0907:10 '{{host.name}}' is not an expression",
     ],
     ['  - { name: a, file: { path: x, content: y } }\n', "RB0907:10 'x' is not a plain absolute path"],
-    ['  - { name: a, before: dtr, pause: { message: x } }\n', "RB0910:10 nothing here is called 'dtr'"],
+    [
+      '  - { name: a, before: dtr, pause: { message: x } }\n',
+      "RB0910:10 no product or kind of step is called 'dtr'",
+    ],
     [
       '  - { name: a, after: ucp.jion, pause: { message: x } }\n',
-      "RB0910:10 nothing here is called 'ucp.jion'",
+      "RB0910:10 no product or kind of step is called 'ucp.jion'",
     ],
     [
       '  - name: a\n    after: ucp\n    before: docker\n    pause: { message: x }\n',
-      "RB0911:12 'ucp' itself comes after 'docker', so nothing can come after the one and before the other",
+      "RB0911:12 'ucp' runs after 'docker', so no step can satisfy both 'after' and 'before'",
     ],
     [
       '  - { name: a, command: { argv: [x] } }\n',
-      "RB0913:10 nothing tells whether 'a' is needed: not idempotent, runs every time",
+      "RB0913:10 runbook cannot tell whether 'a' is needed: not idempotent, runs every time",
     ],
     [
       '  - { name: a, file: { path: /x, content: y } }\n  - { name: b, file: { path: /x, content: z } }\n',
-      "RB0916:11 it writes another text to /x than 'a'",
+      "RB0916:11 this step and 'a' write different content to /x",
     ],
     [
       '  - { name: a, file: { path: /x, content: a } }\n  - { name: b, line: { path: /x, line: b } }\n',
-      "RB0916:11 it edits /x, which 'a' writes whole",
+      "RB0916:11 this step edits /x, which 'a' overwrites",
     ],
     [
       '  - { name: a, line: { path: /x, line: a 1, match: ^a } }\n  - { name: b, line: { path: /x, line: b, match: "a|b" } }\n',
-      "RB0916:10 'b' takes its line out of /x again",
+      "RB0916:10 'b' removes this step's line from /x",
     ],
     [
       '  - { name: a, file: { path: /x, content: y, mode: "0644" } }\n  - { name: b, file: { path: /x, content: y, mode: "0600" } }\n',
-      "RB0916:11 it wants /x with mode 0600, and 'a' with 0644: each apply would change it twice",
+      "RB0916:11 this step sets the mode of /x to 0600, but 'a' sets it to 0644: each apply would change it twice",
     ],
     [
       '  - { name: a, file: { path: /x, state: directory, owner: a } }\n  - { name: b, file: { path: /x/, state: directory, owner: b } }\n',
-      "RB0916:11 it wants /x with owner b, and 'a' with a",
+      "RB0916:11 this step sets the owner of /x to b, but 'a' sets it to a",
     ],
     [
       '  - { name: a, file: { path: /x, state: link, target: a } }\n  - { name: b, file: { path: /x, state: link, target: b } }\n',
-      "RB0916:11 it wants /x with target b, and 'a' with a",
+      "RB0916:11 this step sets the target of /x to b, but 'a' sets it to a",
     ],
     [
       '  - { name: a, file: { path: /x/y/z, content: y } }\n  - { name: b, file: { path: /x/y, state: absent } }\n',
-      "RB0916:11 it removes /x/y, and 'a' makes /x/y/z: each apply would do both",
+      "RB0916:11 this step removes /x/y, but 'a' creates /x/y/z: each apply would do both",
     ],
     [
       '  - { name: a, file: { path: /x/y, state: absent } }\n  - { name: b, command: { argv: [x], creates: /x/y } }\n',
-      "RB0916:10 it removes /x/y, and 'b' makes /x/y",
+      "RB0916:10 this step removes /x/y, but 'b' creates /x/y",
     ],
     [
       '  - { name: a, file: { path: /x, content: a, validate: { argv: [cat] } } }\n',
@@ -182,9 +185,9 @@ describe('custom steps that are wrong', () => {
     ],
     [
       '  - { name: a, download: { path: /x, url: "https://x.example/a" } }\n',
-      "RB0919:10 nothing tells whether 'a' fetches what is meant",
+      "RB0919:10 runbook cannot verify the file that 'a' downloads",
     ],
-    ['  - { name: a, hosts: [dtr], pause: { message: x } }\n', "RB0914:10 no host is meant by step 'a'"],
+    ['  - { name: a, hosts: [dtr], pause: { message: x } }\n', "RB0914:10 step 'a' selects no host"],
   ])('%s', async (steps, expected) => {
     const observed = await listDiagnostics(steps)
     expect(observed).toHaveLength(1)

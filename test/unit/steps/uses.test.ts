@@ -95,13 +95,13 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
       'steps: [{ uses: exporter.steps.yml, with: { version: 1 } }, { uses: exporter.steps.yml, with: { version: 2 } }]\n',
       {},
       [
-        "toy.yml:7:63 RB0902 a 'uses' before it is called 'exporter' already, and so would its steps be; give this one a 'name' of its own",
+        "toy.yml:7:63 RB0902 an earlier 'uses' is also called 'exporter', so their steps would have the same names; give this 'uses' a different 'name'",
       ],
     ],
     [
       'steps: [{ name: A, steps: [{ name: X, uses: exporter.steps.yml, with: { version: 1 } }] }, { name: X, uses: exporter.steps.yml, with: { version: 2 } }]\n',
       {},
-      ["toy.yml:7:100 RB0902 a 'uses' before it is called 'X' already"],
+      ["toy.yml:7:100 RB0902 an earlier 'uses' is also called 'X'"],
     ],
     [
       'steps: [{ uses: outer.yml }]\n',
@@ -109,7 +109,7 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
         'outer.yml':
           'steps: [{ uses: exporter.steps.yml, with: { version: 1 } }, { uses: exporter.steps.yml, with: { version: 2 } }]\n',
       },
-      ["outer.yml:1:63 RB0902 a 'uses' before it is called 'exporter' already"],
+      ["outer.yml:1:63 RB0902 an earlier 'uses' is also called 'exporter'"],
     ],
     [
       'steps: [{ uses: no.yml }]\n',

@@ -62,13 +62,13 @@ function reportAddressConflictsOnHost(
   const findings: Finding[] = []
   if (lookUpAnswer(networkQuery(address, host), facts) === null) {
     const message = `${host} has no address in a network with ${address.ip}${address.interface === undefined ? '' : ` on ${address.interface}`}`
-    const help = "choose a free address in the balancers' network, or set 'interface'"
+    const help = "choose a free address in the load balancers' network, or set 'interface'"
     findings.push(createFinding('RB0634', path, message, help))
   }
   if (scan?.used && !mayBeHeldByBalancer && !mayBeHeldByFormer) {
     const message = `another machine in the network of ${host} already has ${address.ip}`
     const help =
-      'if a former balancer has it, run `runbook apply FILE --prune`. Otherwise take a free address, or wait a minute if it was released just now'
+      'if a former load balancer has the address, run `runbook apply FILE --prune`. Otherwise choose a free address, or wait a minute if this address was just released'
     findings.push(createFinding('RB0635', path, message, help))
   }
   // If the host has the shared IP address without keepalived, someone has set it as a static address.
@@ -80,7 +80,7 @@ function reportAddressConflictsOnHost(
     findings.push(createFinding('RB0635', path, message, help))
   }
   if (rival) {
-    const message = `${host} hears another virtual router with the number ${rival.id}, for ${rival.ips.join(', ')}`
+    const message = `${host} receives VRRP messages from another virtual router with the same id, ${rival.id}, for ${rival.ips.join(', ')}`
     findings.push(createFinding('RB0636', path, message, "write another 'routerId'"))
   }
   const author = lookUpAnswer(configAuthorQuery(host, keepalivedPaths.config), facts)
@@ -110,7 +110,7 @@ function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Fac
     .filter(({ host }) => !givenUp.some(({ name }) => name === host))
     .filter(({ host }) => !topology.prune || !topology.hosts[host])
     .map(({ host, ip }): Finding => {
-      const state = `${host} is no longer a balancer, but is still set up for ${ip}`
+      const state = `${host} is no longer a load balancer, but is still set up for ${ip}`
       const help = topology.hosts[host]
         ? 'run `runbook apply FILE --prune`, which stops keepalived there first'
         : 'stop keepalived there: systemctl disable --now keepalived. If the host is gone for good, accept RB0639'
@@ -139,7 +139,7 @@ function reportBalancersWithUnknownIp({ address }: SharedAddressSpec, facts: Fac
   const isOutsideNetwork = (host: HostName) => lookUpAnswer(networkQuery(address, host), facts) === null
   const withUnknownIp = hosts.filter(host => !balancerAddresses.has(host) && !isOutsideNetwork(host))
   return withUnknownIp.map(host => {
-    const message = `could not determine the IP address of ${host}, which the other balancers need for their heartbeats`
+    const message = `could not determine the IP address of ${host}, which the other load balancers need for heartbeats`
     const help = 'make sure that the host is reachable, or give its IP address under `hosts`'
     return createFinding('RB0634', path, message, help)
   })

@@ -16,7 +16,7 @@ function buildAddMemberStep(context: Context, spec: ExternalSpec, { product }: P
     ...stepDefaults,
     id: `loadBalancer.add-${product}@${spec.host}:${server.host}`,
     kind: 'loadBalancer.add',
-    title: `Add ${server.host} to the ${product} pool`,
+    title: `Add ${server.host} to the load balancer's ${product} pool`,
     section: 'Load balancer',
     host: spec.host,
     needs: context.after,

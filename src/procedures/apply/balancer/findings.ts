@@ -43,7 +43,7 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
 function checkHandEditedConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
   const otherWays =
-    "move what must stay to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself"
+    "move the configuration that you still need to another load balancer, or set 'loadBalancer.kind: external' to manage this load balancer yourself"
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
     if (!fileState) return []
@@ -75,7 +75,7 @@ function checkHaproxyVersion(topology: Topology, spec: ManagedSpec, facts: Facts
         ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release)
         : installed?.version
     if (!release || findLineRejectedByHaproxy(text, release) === undefined) return []
-    const origin = installed === null ? `the distribution of ${host} brings` : `${host} has`
+    const origin = installed === null ? `the distribution of ${host} provides` : `${host} has`
     const message = `${origin} HAProxy ${release}; the configuration needs 1.8 or later`
     const help =
       "install a newer HAProxy on the load balancer host, or use NGINX by setting 'loadBalancer.kind: nginx' in the playbook"

@@ -108,7 +108,7 @@ function buildStartEngineStep(
   isStopped: boolean,
 ): Step {
   const isInstalled: Check = { ...engineQuery({ docker }, host), is: { asWanted: true } }
-  const title = `Start Docker Engine on ${host}, also at boot`
+  const title = `Start and enable Docker Engine on ${host}`
   const step = startServiceStep(
     { kind: 'docker.start', host, section: SECTION, needs },
     {

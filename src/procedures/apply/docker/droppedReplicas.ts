@@ -56,7 +56,7 @@ export function deleteDroppedReplicasAtStart(
     )
     return {
       ...step,
-      title: `Start Docker Engine on ${step.host}, and delete the dropped replica ${droppedOnHost.map(({ id }) => id).join(', ')}`,
+      title: `Start Docker Engine and delete the old DTR replica on ${step.host}`,
       needs: [...step.needs, ...earlierSteps.map(({ id }) => id)],
       requires: [...step.requires, ...membershipQueries.map(query => ({ ...query, is: null }))],
       run: [...deleteFirst, ...step.run, ...droppedOnHost.map(buildWipeReplicaOp)],

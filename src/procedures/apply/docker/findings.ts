@@ -67,7 +67,7 @@ function checkDebianEngine({ docker }: Topology, facts: Facts, host: HostName): 
 function checkEngineUnit(topology: Topology, facts: Facts, host: HostName): readonly Finding[] {
   if (lookUpAnswer(serviceRunningCheck(host, 'docker'), facts) !== null) return []
   const message = `${host} has Docker, but no unit docker.service: it may come from a snap, run rootless, or be only the client`
-  const help = `install Docker Engine from a package; \`snap list docker\` on ${host} shows a snap`
+  const help = `install Docker Engine from a package; to check for a snap, run \`snap list docker\` on ${host}`
   const finding = createFinding('RB1278', ['docker'], message, help, host)
   const customSteps = listStepEntries(topology.steps ?? [])
   const mayCustomStepAddUnit = customSteps.some(({ spec }) => spec.before !== undefined)

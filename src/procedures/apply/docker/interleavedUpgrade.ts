@@ -53,7 +53,7 @@ export function buildInterleavedUpgradeSteps(
     facts = forecastFactsAfter(topology, facts, upgrade)
   })
   // Put all steps under one heading, so that the printed plan shows them in execution order.
-  return steps.map(step => ({ ...step, section: 'Upgrade in turns' }))
+  return steps.map(step => ({ ...step, section: 'Upgrade in stages' }))
 }
 
 /** Upgrades Docker Engine one host at a time, skipping hosts whose swarm is locked, pending or in error. */

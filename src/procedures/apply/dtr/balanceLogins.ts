@@ -75,7 +75,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
     ...defaults,
     id: `dtr.balanceLogins@${contactReplica.host}`,
     kind: 'dtr.balanceLogins',
-    title: `Make the registry check logins with UCP at ${address}, so that any manager may fail`,
+    title: `Point DTR's logins at UCP's load balancer (${address})`,
     section: 'Logins to the registry',
     onlyFor: listBalancerStaysUnusableChecks(dtrTopology, facts),
     requires: [

@@ -14,7 +14,7 @@ export function buildRemoveHelperStep(replica: Pick<ReplicaSpec, 'host'>, needs:
   return {
     id: `dtr.clear@${replica.host}`,
     kind: 'dtr.clear',
-    title: `Remove the helper container that an interrupted bootstrapper left on ${replica.host}`,
+    title: `Remove an interrupted DTR installer's container on ${replica.host}`,
     section: DTR_SECTION,
     host: replica.host,
     needs,

@@ -159,7 +159,7 @@ function checkLostRegistryBackup({ topology, changes, facts }: ObservedDtr): rea
   if (!isDtrGone(changes.membership, facts)) return []
   const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
-  const message = `no host has the registry that backup set ${backupSet} contains, so apply would install an empty registry`
+  const message = `no host has the registry that backup ${backupSet} contains, so apply would install an empty registry`
   const help =
     'run `runbook restore FILE` to restore the registry; to start with an empty one instead, accept RB0806'
   return [createFinding('RB0806', ['dtr'], message, help)]
@@ -201,7 +201,7 @@ function warnIfDtrKeepsOldLicense({ ucp, changes, facts }: ObservedDtr): readonl
 function checkReportsAreDated(observed: ObservedDtr): readonly Finding[] {
   const query = dtrClusterQuery(observed, chooseContactReplica(observed, observed.facts))
   if (!lookUpAnswer(query, observed.facts)?.undated) return []
-  const message = `DTR's health reports have no readable time (${query.fact}), so each counts while its database server is connected`
+  const message = `DTR's health reports have no readable timestamp (${query.fact}), so a report counts as current while its database server is connected`
   const help = '`runbook inspect FILE --save-answers answers.json` writes a file for a bug report'
   return [
     { ...createFinding('RB1153', ['dtr'], message, help), data: { query: query.fact, host: query.host } },
@@ -237,7 +237,7 @@ function checkReplicaHost(
   return Object.keys(replicasOnHost ?? {})
     .filter(otherId => otherId !== id && !toBeRemoved.some(removed => removed.id === otherId))
     .map(otherId => {
-      const message = `${host} carries parts of replica ${otherId}, but the playbook expects replica ${id} on that host`
+      const message = `${host} has parts of replica ${otherId}, but the playbook expects replica ${id} on that host`
       const help = `to keep replica ${otherId}, write 'id: "${otherId}"'; to remove it, list it under 'absent: {replicas: […]}' or use --prune`
       return createFinding('RB0850', path, message, help, host)
     })
@@ -270,7 +270,7 @@ function checkAdminLogin(observed: ObservedDtr): readonly Finding[] {
   }))
   const refused = responses.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []
-  const message = `the registry on ${refused.host} answers ${String(refused.code)} to its administrator`
+  const message = `the registry on ${refused.host} answers its administrator's login with HTTP ${String(refused.code)}`
   const help = 'check adminUsername and adminPassword'
   return [createFinding('RB0854', ['ucp', 'adminPassword'], message, help, refused.host)]
 }

@@ -25,7 +25,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
   return {
     id: `dtr.install@${contactReplica.host}`,
     kind: 'dtr.install',
-    title: `Install DTR ${dtr.version} on ${contactReplica.host}, replica ${contactReplica.id}`,
+    title: `Install DTR ${dtr.version} on ${contactReplica.host}`,
     section: DTR_SECTION,
     host: contactReplica.host,
     needs,

@@ -58,7 +58,7 @@ export function buildJoinReplicaStep(
   return {
     id: `dtr.join@${replica.host}`,
     kind: 'dtr.join',
-    title: `Join replica ${replica.id} on ${replica.host}`,
+    title: `Add a DTR replica on ${replica.host}`,
     section: DTR_SECTION,
     host: replica.host,
     needs,
@@ -118,7 +118,7 @@ export function planUndrainInBalancers(
     ...stepDefaults,
     id: `dtr.putBack@${host}`,
     kind: 'dtr.putBack',
-    title: `Let the balancers send clients to ${host} again`,
+    title: `Enable the replica on ${host} in the load balancers`,
     section: DTR_SECTION,
     host,
     needs,

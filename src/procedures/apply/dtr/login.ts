@@ -87,12 +87,13 @@ export function buildFixLoginsStep(
   const target = `${address === undefined ? '' : `at ${address}, or else `}on ${installer.manager}`
   const { leaves: _, ...defaults } = reconfigureStepDefaults(context, needs)
   const deadIds = listAbsentReplicaIdsNotRunning(context)
-  const removal = deadIds.length === 0 ? '' : `Remove replica ${deadIds.join(', ')} for good, then make`
+  const removal =
+    deadIds.length === 0 ? '' : `Remove the dead replica (${deadIds.join(', ')}) for good, then point`
   return {
     ...defaults,
     id: `dtr.login@${contactReplica.host}`,
     kind: 'dtr.login',
-    title: `${removal || 'Make'} the registry check logins with UCP ${target}`,
+    title: `${removal || 'Point'} DTR's logins at UCP ${target}`,
     requires: [
       ...listInstallerPreconditions(context),
       { ...dtrPingQuery(contactReplica), is: { database: true } },

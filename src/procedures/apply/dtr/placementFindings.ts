@@ -20,9 +20,9 @@ export function checkRegistryOnUnlistedNodes(observed: ObservedDtr): readonly Fi
     ({ id, hostname }) => topology.hosts[hostname] === undefined && !givenUpIds.includes(id),
   )
   if (unlistedNodes.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
-  const message = `a registry may run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`
+  const message = `DTR may already run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not list, so apply would install a second, empty DTR`
   const help =
-    'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If those hosts are gone for good, `runbook repair FILE` gives them up for their successors, and so does `absent: { nodes: [...] }`. If no registry is left on them, run docker network rm dtr-ol on a manager'
+    'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If those hosts are gone for good, `runbook repair FILE` declares them lost and uses the new hosts, and so does `absent: { nodes: [...] }`. If no registry is left on them, run docker network rm dtr-ol on a manager'
   return [createFinding('RB0888', ['dtr', 'replicas'], message, help)]
 }
 

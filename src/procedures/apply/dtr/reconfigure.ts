@@ -65,7 +65,7 @@ function buildSetNameAndCertificateStep(context: DtrContext, needs: readonly Ste
   return {
     ...reconfigureStepDefaults(context, needs),
     id: `dtr.reconfigure@${contactReplica.host}:front`,
-    title: `Make the registry known to clients as ${name}${certificate === undefined ? '' : ", with the playbook's certificate"}`,
+    title: `Set DTR's external URL to ${name}${certificate === undefined ? '' : ", with the playbook's certificate"}`,
     run: buildRollingReconfigureOps(
       context,
       buildReconfigureCommand(context.installer, contactReplica, flags, certificates?.key),
@@ -80,7 +80,7 @@ export function planPortChanges(context: DtrContext): readonly Step[] {
   const { topology, facts, changes, dtr } = context
   return changes.portChanges.map(({ id }, i): Step => {
     const replica = dtr.replicas.find(replica => replica.id === id)
-    if (!replica) throw new Error(`replica ${id} is not planned`)
+    if (!replica) throw new Error(`internal error: replica ${id} is not in the plan`)
     const viaReplica =
       dtr.replicas.find(replica => !changes.portChanges.some(moved => moved.id === replica.id)) ??
       context.contactReplica
@@ -100,7 +100,7 @@ export function planPortChanges(context: DtrContext): readonly Step[] {
     return {
       ...reconfigureStepDefaults(context, []),
       id: `dtr.reconfigure@${replica.host}:ports`,
-      title: `Move replica ${id} on ${replica.host} to ports ${replica.httpPort} and ${replica.httpsPort}`,
+      title: `Change the replica's ports to ${replica.httpPort} and ${replica.httpsPort} on ${replica.host}`,
       host: viaReplica.host,
       ...(leaves.length > 0 && { leaves }),
       during: [{ ...dtrMemberQuery(context, viaReplica, id), is: { ok: false } }],

@@ -57,7 +57,7 @@ function buildRegisterWithUcpStep(context: DtrContext, needs: readonly StepId[])
   return {
     ...reconfigureStepDefaults(context, needs),
     id: `dtr.reconfigure@${contactReplica.host}:register`,
-    title: 'Register the registry with UCP, so that the nodes trust its certificate',
+    title: 'Register DTR with UCP, so that nodes trust its certificate',
     run: buildRollingReconfigureOps(context, { ...command, argv }),
     goal: [{ ...registrationQuery(context, installer.manager), is: { registered: true } }],
     withinSeconds: 60,

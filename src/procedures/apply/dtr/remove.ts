@@ -60,7 +60,7 @@ export function buildRemoveReplicasStep(
   return {
     id: `dtr.remove@${contactReplica.host}:${ids.join(',')}`,
     kind: 'dtr.remove',
-    title: `Remove ${members.map(describeMember).join(' and ')} for good`,
+    title: describeRemoval(members),
     section: DTR_SECTION,
     host: contactReplica.host,
     needs,
@@ -82,9 +82,21 @@ export function buildRemoveReplicasStep(
   }
 }
 
-function describeMember({ id, host, state }: ObservedMember): string {
-  const noun = state === 'healthy' ? 'replica' : `${state} replica`
-  return host === undefined ? `${noun} ${id}` : `${noun} ${id} on ${host}`
+const MEMBER_NOUNS = {
+  healthy: 'the DTR replica',
+  stopped: 'the stopped replica',
+  failed: 'the failed replica',
+  half: 'the leftovers of a failed join',
+  ghost: 'the dead replica',
+} as const
+
+function describeRemoval(members: readonly ObservedMember[]): string {
+  const names = members.map(({ id, host, state }) => {
+    const place = host === undefined ? `(${id})` : `${state === 'ghost' ? 'of' : 'on'} ${host}`
+    return `${MEMBER_NOUNS[state]} ${place}`
+  })
+  const areOnlyListed = members.every(({ state }) => state === 'ghost')
+  return `Remove ${names.join(' and ')} ${areOnlyListed ? "from DTR's list" : 'for good'}`
 }
 
 function buildNotMemberCheck(context: DtrContext, id: string): Check {
@@ -135,7 +147,7 @@ export function buildDestroyLeftoverReplicaStep(
   return {
     id: `dtr.destroy@${leftover.host}:${leftover.id}`,
     kind: 'dtr.destroy',
-    title: `Destroy what is left of replica ${leftover.id} on ${leftover.host}, which the registry does not know`,
+    title: `Delete the replica on ${leftover.host} that DTR does not list`,
     section: DTR_SECTION,
     host: leftover.host,
     needs,

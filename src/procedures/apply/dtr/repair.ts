@@ -63,7 +63,7 @@ export function buildEmergencyRepairStep(context: DtrContext): Step {
   return {
     id: `dtr.repair@${survivor.host}`,
     kind: 'dtr.repair',
-    title: `Rebuild the registry from replica ${survivor.id} on ${survivor.host}, and drop all other members`,
+    title: `Rebuild DTR from the replica on ${survivor.host}; drop all other replicas`,
     section: DTR_SECTION,
     host: survivor.host,
     needs: [],

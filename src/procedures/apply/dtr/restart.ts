@@ -11,7 +11,7 @@ export function buildRestartReplicaStep(replica: ReplicaSpec): Step {
   return {
     id: `dtr.restart@${replica.host}`,
     kind: 'dtr.restart',
-    title: `Restart replica ${replica.id} on ${replica.host}, unless it has recovered by itself`,
+    title: `Restart the DTR replica on ${replica.host}, unless it has recovered`,
     section: DTR_SECTION,
     host: replica.host,
     needs: [],

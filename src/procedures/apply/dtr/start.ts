@@ -27,7 +27,7 @@ export function buildStartContainersStep(
   return {
     id: `dtr.start@${replica.host}`,
     kind: 'dtr.start',
-    title: `Start replica ${replica.id} on ${replica.host}`,
+    title: `Start the DTR replica on ${replica.host}`,
     section: DTR_SECTION,
     host: replica.host,
     needs,

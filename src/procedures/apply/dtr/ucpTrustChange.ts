@@ -24,7 +24,7 @@ import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigure.ts'
 
 /** Heading in the printed plan for the steps that move UCP to a new certificate authority. */
-const section = "Another authority for UCP's certificates"
+const section = "Change of UCP's certificate authority"
 
 /**
  * Returns a context with the replicas and HTTPS ports that DTR has right now, for steps that run before any port is changed.
@@ -167,7 +167,7 @@ function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousM
     ...step,
     section,
     id: `dtr.reconfigure@${contactReplica.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
-    title: `Make the registry check logins with UCP on ${manager}${previousManager === undefined ? '' : ', and trust the authority of its new certificate'}`,
+    title: `Point DTR's logins at UCP on ${manager}${previousManager === undefined ? '' : ", and trust UCP's new CA"}`,
     run: buildSwitchOps({ manager }),
     // Without `previousManager`, this step only has to make DTR contact a UCP manager directly, not through a load balancer.
     // Any manager passes the check, because a later step may point DTR at a different one.

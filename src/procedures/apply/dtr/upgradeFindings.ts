@@ -19,7 +19,7 @@ export function checkDtrUpgrade(observed: ObservedDtr): readonly Finding[] {
       ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
       : `the registry is DTR ${from}`
     const message = `${description}, the playbook says ${to}`
-    const help = `your checkout may be older than what runs: run \`git pull\`, or write ${newest} or later`
+    const help = `your checkout may be out of date: run \`git pull\`, or write ${newest} or later`
     return [createFinding('RB0880', path, message, help)]
   }
   if (upgradePath.kind === 'no-station') {

@@ -57,11 +57,11 @@ export function willChangeCertificate({ ucp }: Pick<DtrTopology, 'ucp'>, facts: 
 }
 
 const HELP_BY_OBSTACLE: { readonly [obstacle in Obstacle]: string } = {
-  unresolved: 'put the name into DNS',
-  'hosts-file': 'put the name into DNS and take it out of /etc/hosts',
-  unreachable: 'let the name lead to the balancer, and open its port to the replicas',
-  unhealthy: "let the name lead to the balancer's port for UCP",
-  untrusted: 'give UCP a certificate with this name, and let the balancer pass TLS through',
+  unresolved: "add the load balancer's name to DNS",
+  'hosts-file': "add the load balancer's name to DNS and remove it from /etc/hosts",
+  unreachable: 'point the name at the load balancer, and open the port to the replicas',
+  unhealthy: "point the name at the load balancer's port for UCP",
+  untrusted: 'give UCP a certificate with this name, and let the load balancer pass TLS through',
 }
 
 /** Warns if DTR's logins will depend on one manager, or on an address that the playbook does not know, after `apply`. */
@@ -76,7 +76,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
   const cause = findWhyLoginsCannotUseBalancer(dtrTopology, address, facts)
   if (!cause) return []
   if (staysBalanced) {
-    const message = `the registry checks logins at ${current.at}, which the playbook does not name: without that address, pushes and private pulls fail`
+    const message = `the registry checks logins at ${current.at}, which is not in the playbook: if that address goes away, pushes and private pulls fail`
     const help = address === undefined ? "name it as 'loadBalancer.ucp'" : `${cause.why}: ${cause.help}`
     return [createFinding('RB1126', path, message, help)]
   }
@@ -84,7 +84,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
   const manager = current?.manager === undefined ? 'one manager' : `${current.manager} alone`
   const message =
     current === null && address !== undefined
-      ? `the registry may check logins with one manager, without which pushes and private pulls fail: ${cause.why}`
+      ? `the registry may check logins with a single manager, so pushes and private pulls may fail while that manager is down: ${cause.why}`
       : `the registry checks logins with ${manager}, and pushes and private pulls fail while that manager is down: ${cause.why}`
   return [createFinding('RB1125', path, message, cause.help)]
 }
@@ -103,11 +103,11 @@ function findWhyLoginsCannotUseBalancer(
     }
   if (readUcpAddressUsedForDtrLogins(dtrTopology, facts) === null)
     return {
-      why: 'it does not say which address it uses',
+      why: 'DTR does not report which address it uses',
       help: `run the DTR command \`reconfigure --ucp-url https://${address}\` by hand; see runbook explain RB1125`,
     }
   if (leadsToOtherUcp(dtrTopology, address, facts))
-    return { why: `${address} leads to another UCP`, help: `let the name lead to the balancer${thenApply}` }
+    return { why: `${address} leads to another UCP`, help: `point the name at the load balancer${thenApply}` }
   if (willManagersDifferInCa(dtrTopology, facts))
     return {
       why: 'not all managers get their certificates from the same CA',

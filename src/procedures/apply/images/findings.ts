@@ -25,7 +25,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
     const freeBytes = (freeDataMb(facts, host) ?? Infinity) * 1024 * 1024
     if (freeBytes >= neededBytes) return []
     const message = `${host} has ${formatBytes(freeBytes)} free under /var, and its images take ${formatBytes(neededBytes)} while they are loaded`
-    const help = `make room on ${host}: \`docker system df\` says what fills it`
+    const help = `free disk space on ${host}: \`docker system df\` shows the usage`
     return [createFinding('RB0232', ['hosts', host], message, help, host)]
   })
   return [

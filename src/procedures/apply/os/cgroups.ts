@@ -10,7 +10,7 @@ const PROBE = 'if [ -e /sys/fs/cgroup/cgroup.controllers ]; then echo v2; else e
 
 export const cgroupsFact: Fact<{ readonly onlyV2: boolean }> = {
   name: 'os.cgroups',
-  about: 'Whether the host has only version 2 of control groups: {onlyV2}. Used only for findings.',
+  about: 'Whether the host has only cgroup v2: {onlyV2}. Used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   quick: true,

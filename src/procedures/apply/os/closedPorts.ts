@@ -97,12 +97,14 @@ export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Fi
     const { host: first = '', firewall = 'iptables', zone, ports = [] } = groups[0] ?? {}
     const hosts = groups.map(({ host }) => host)
     const isVrrp = ports[0] === 'vrrp'
-    const subject = isVrrp ? 'VRRP, by which the balancers agree on who has their address' : ports.join(', ')
+    const subject = isVrrp
+      ? 'VRRP, which the load balancers need for their shared IP address'
+      : ports.join(', ')
     const step = `{ name: Open ports on ${first}${zone ? ` in zone ${zone}` : ''}, hosts: [${hosts.join(', ')}], before: ${findFirstProduct(topology)}, ${formatFirewallAction(ports, zone)} }`
     const portAdvice =
       firewall === 'iptables'
         ? "add rules that accept these ports to the chain INPUT, and to the host's saved rules"
-        : `add under 'steps', with 'from: NETWORK' beside 'ports' to let only that network in: ${step}`
+        : `add this step under 'steps' (to allow only one network, put 'from: NETWORK' beside 'ports'): ${step}`
     const help = isVrrp ? adviseAllowingVrrp(firewall, zone) : portAdvice
     const message = `${firewall} on ${hosts.join(', ')} blocks ${subject}${zone ? ` in zone ${zone}` : ''}`
     return createFinding('RB1230', ['hosts', first], message, help, first)
@@ -113,9 +115,9 @@ export function adviseAllowingVrrp(firewall: ClosedPort['by'], zone: string | un
   const option = `${zone === undefined ? '' : `--zone=${zone} `}--add-protocol=vrrp`
   return {
     firewalld: `run there: firewall-cmd ${option} && firewall-cmd --permanent ${option}`,
-    ufw: 'run there, for each other balancer: ufw allow from ADDRESS',
+    ufw: 'on that host, run for each other load balancer: ufw allow from ADDRESS',
     nftables: "add 'meta l4proto vrrp accept' to the input chain in the host's nftables.conf, and load it",
-    iptables: 'run there, and save the rule: iptables -I INPUT -p 112 -j ACCEPT',
+    iptables: 'on that host, run this command and save the rule: iptables -I INPUT -p 112 -j ACCEPT',
   }[firewall]
 }
 

@@ -75,7 +75,7 @@ function checkBackupTools({ backup, docker, registry }: Topology, facts: Facts):
   return [...new Set([...docker.hosts, ...(registry?.hosts ?? [])])].flatMap(host => {
     const lacks = lookUpAnswer(machineQuery(host), facts)?.lacks
     if (lacks === undefined) return []
-    const message = `${host} lacks GNU's ${lacks.join(' and ')}, so a backup or restore fails there`
+    const message = `${host} has no GNU ${lacks.join(' and ')}, so a backup or restore fails there`
     const help = `install the packages tar and findutils on ${host}`
     return createFinding('RB1411', ['hosts', host], message, help, host)
   })

@@ -72,7 +72,7 @@ function listPortsNeededByBalancers(topology: Topology): readonly NeededPorts[] 
     const peer = loadBalancer.hosts.find(other => other !== host)
     const vrrpFromPeer =
       loadBalancer.address && peer !== undefined
-        ? [{ host, from: peer, ports: ['vrrp'], use: "the balancers' shared address" }]
+        ? [{ host, from: peer, ports: ['vrrp'], use: "the load balancers' shared address" }]
         : []
     return [{ host, from: undefined, ports, use: 'the clients' }, ...vrrpFromPeer]
   })

@@ -21,7 +21,7 @@ type Packaging = { readonly managers: readonly PackageManager[]; readonly readOn
 export const packagingFact: Fact<Packaging> = {
   name: 'os.packaging',
   about:
-    "The host's package managers, and the tool that changes its system if that is read-only: {managers, readOnly}. Used only for findings.",
+    "The host's package managers, and the update tool of a read-only system: {managers, readOnly}. Used only for warnings and errors.",
   scope: 'host',
   volatile: true,
   quick: true,
@@ -67,7 +67,7 @@ export function checkPackaging(topology: Topology, facts: Facts): readonly Findi
       findings.push(createFinding('RB1232', ['hosts', host], message, help))
     } else if (newEngine && lacks(newEngine.manager)) {
       const message = `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${newEngine.manager}`
-      const help = `write 'manager: ${managers[0] ?? ''}', and name the packages as that system does`
+      const help = `write 'manager: ${managers[0] ?? ''}', and use that distribution's package names`
       findings.push(createFinding('RB1231', ['docker', 'install', 'manager'], message, help))
     }
     if (registryHosts.has(host) && lacks('apt')) {
@@ -76,7 +76,7 @@ export function checkPackaging(topology: Topology, facts: Facts): readonly Findi
       findings.push(createFinding('RB1233', ['registry'], message, help))
     }
     if (newBalancer === 'nginx' && managers.includes('zypper')) {
-      const message = `${host} is of SUSE's family, where runbook cannot set up NGINX as a balancer`
+      const message = `${host} runs a SUSE distribution, where runbook cannot set up NGINX as a load balancer`
       findings.push(createFinding('RB1233', ['loadBalancer', 'kind'], message, "write 'kind: haproxy'"))
     }
     return findings.map(finding => ({ ...finding, host }))

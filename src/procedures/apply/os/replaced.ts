@@ -26,7 +26,7 @@ export function reportReplacedMachines(topology: Topology, facts: Facts): readon
   for (const { host, address, knownBy } of known) {
     const current = topology.hosts[host]?.address ?? ''
     if (!isIpAddress(current) || !isIpAddress(address) || isSameIp(current, address)) continue
-    const message = `${host} counts as a replaced machine: its address is now ${current}, and ${knownBy} knows it at ${address}`
+    const message = `${host} is treated as a replaced machine: its address is now ${current}, but ${knownBy} still has ${address}`
     const help = `runbook neither touches the machine at ${address} nor copies its data: if it still runs, switch it off. If nothing was replaced, correct the address`
     findings.set(host, createFinding('RB0247', ['hosts', host, 'address'], message, help, host))
   }

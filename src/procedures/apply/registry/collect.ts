@@ -82,7 +82,7 @@ export function buildReenablePushesSteps(
 ): readonly Step[] {
   const steps = spec.hosts.map((host, i) => ({
     ...buildMemberStep(context, spec, { host, previous: spec.hosts[i - 1], order: [] }),
-    title: `Have ${host} take pushes again`,
+    title: `Allow pushes again on ${host}`,
     section,
     undo: NO_UNDO,
   }))
@@ -151,7 +151,7 @@ export function refusePushesStep(
     ...restart(true),
     id: `registry.close@${host}`,
     kind: 'registry.close',
-    title: `Have ${host} refuse pushes`,
+    title: `Make the registry read-only on ${host}`,
     section,
     host,
     needs: [],
@@ -169,7 +169,7 @@ function collectGarbageStep(
   untagged: boolean,
 ): Step {
   const options = untagged ? [DELETE_UNTAGGED] : []
-  const garbage = untagged ? 'the manifests and layers that no tag' : 'the layers that no image'
+  const garbage = untagged ? 'the untagged manifests and unused layers' : 'the unused layers'
   const dockerCommand = [
     'docker',
     ...buildDockerRunArgs(topology, spec),
@@ -186,7 +186,7 @@ function collectGarbageStep(
     ...stepDefaults,
     id: `registry.collect@${host}`,
     kind: 'registry.collect',
-    title: `Delete ${garbage} of ${topology.name} names`,
+    title: `Delete ${garbage} of ${topology.name}`,
     section,
     host,
     needs: [],

@@ -52,8 +52,9 @@ function reportLossOfSchema1(spec: RegistrySpec, facts: Facts): readonly Finding
   )
   const old = versions.find(version => !isVersionAtLeast(version, '3'))
   if (old === undefined || !isVersionAtLeast(spec.version, '3')) return []
-  const message = `registry ${spec.version} cannot read manifests of schema 1, which ${old} accepts: such images can no longer be pulled`
-  const help = 'pull and push them again before the upgrade; `runbook explain RB1403` shows how to find them'
+  const message = `registry ${spec.version} cannot read schema 1 manifests, which ${old} accepts: such images can no longer be pulled`
+  const help =
+    'pull and push such images again before the upgrade; `runbook explain RB1403` shows how to find them'
   return [createFinding('RB1403', ['registry', 'version'], message, help)]
 }
 
@@ -88,7 +89,7 @@ function reportUidSharedWithUser({ uid }: RegistrySpec, facts: Facts, host: Host
       path: ['registry', 'uid'],
       host,
       message: `the registry's uid ${uid} belongs to the user '${account.name}' on ${host}, who could read the registry's key and change its images`,
-      help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts, and give the stored images to it. If that account is the registry's own, accept RB1056",
+      help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts, and make it the owner of the stored images. If that account is the registry's own, accept RB1056",
     },
   ]
 }

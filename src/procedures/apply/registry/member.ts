@@ -125,7 +125,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     ...stepDefaults,
     id: `registry.member@${host}`,
     kind: 'registry.member',
-    title: `Have ${host} serve the registry`,
+    title: `Put the registry into service on ${host}`,
     section: 'Registry',
     host,
     needs: [],

@@ -38,7 +38,8 @@ export function explainWhyRegistryCannotMoveImages(
   const oldKind = old.startsWith('container ') ? 'other' : folderOrBucket
   const obstacle = explainWhyStorageCannotBeCopied(oldKind, getNewStorage(topology))
   if (obstacle !== undefined) return obstacle
-  if (hasSwitched) return 'a member runs on the new storage already, and a copy could undo pushes to it'
+  if (hasSwitched)
+    return 'a registry host already uses the new storage, so a copy could overwrite newer pushes'
   const unready = order.filter(({ host, oldStorage }) => {
     const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
     return oldStorage !== old || !member?.serves || !member.loaded
@@ -107,7 +108,7 @@ export function planImageMove(
         // Number the names, so that the hosts do not all restart at once.
         id: `registry.reopen-${i + 1}@${host}`,
         kind: 'registry.reopen',
-        title: `Have ${host} take pushes into the old storage again`,
+        title: `Allow pushes to the old storage again on ${host}`,
         host,
         takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 70 },
       })),

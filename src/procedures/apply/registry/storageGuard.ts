@@ -80,13 +80,13 @@ export function checkNoImagesAreLeftBehind(
       (!isOldEmpty || checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts))
     if (isCopied) return []
     const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
-    const observed = isOldEmpty ? 'the old storage shows no files to compare' : describeComparison(answer)
+    const observed = isOldEmpty ? 'the old storage has no files to compare' : describeComparison(answer)
     const message = `${host} serves images from ${oldStorage}, and the playbook names ${newStorage}: ${observed}`
     const obstacle = explainWhyRegistryCannotMoveImages(topology, spec, facts, order)
     const advice =
       obstacle === undefined
-        ? "write 'moveImages: true' under 'registry', and apply brings the images along"
-        : `'registry.moveImages' cannot bring the images along: ${obstacle}. You can also copy all files yourself while no client pushes`
+        ? "write 'moveImages: true' under 'registry', and apply copies the images"
+        : `'registry.moveImages' cannot copy the images: ${obstacle}. You can also copy all files yourself while no client pushes`
     const help = `${advice}. Or put the previous 'storage' setting back. To switch without the images, accept RB1057 ('runbook explain accept' shows how)`
     return [createFinding('RB1057', ['storage'], message, help, host)]
   })

@@ -59,9 +59,9 @@ export function checkClient(
   const reading = readComposeFiles(topology, withDockerCliVersion(topology, spec, client))
   return ('problems' in reading ? reading.problems : []).map(({ file, line, message }) => {
     const subject = known
-      ? `Docker's client ${client} on ${manager} refuses`
-      : `a client of the engine's version ${client} would refuse`
-    const help = 'change that line, or install a later client on the managers'
+      ? `the Docker CLI ${client} on ${manager} rejects`
+      : `a Docker CLI of the engine's version, ${client}, would reject`
+    const help = 'change that line, or install a newer Docker CLI on the managers'
     const path = ['stacks', spec.name, 'files']
     const finding = createFinding('RB1402', path, `${subject} ${file}:${line}: ${message}`, help)
     return known ? finding : { ...finding, severity: 'warning' }

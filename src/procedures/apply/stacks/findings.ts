@@ -42,7 +42,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
   const { only } = topology
   if (only?.stacks && findManagersWithQuorum(only.hosts, facts).length === 0) {
     const message = `none of ${only.hosts.join(', ')} is a manager that sees a leader`
-    return [createFinding('RB1332', ['stacks'], message, '`runbook status FILE` says what to do')]
+    return [createFinding('RB1332', ['stacks'], message, 'run `runbook status FILE` for the next step')]
   }
   const former = only?.stacks ? [] : (lookUpAnswer(formerStacksQuery(topology, manager), facts) ?? [])
   const reportLeftover = (path: Finding['path'], message: string): readonly Finding[] =>
@@ -56,7 +56,9 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
     ({ stack }) => !removedStacks.includes(stack),
   )
   return [
-    ...former.flatMap(name => reportLeftover(['stacks'], `stack ${name} has left the playbook, and stays`)),
+    ...former.flatMap(name =>
+      reportLeftover(['stacks'], `stack ${name} is no longer in the playbook, but is still deployed`),
+    ),
     ...checkPlacement(
       topology,
       facts,
@@ -88,7 +90,10 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
         ...((!spec.selected && live?.extra) || [])
           .filter(name => name !== COMMAND_SERVICE)
           .flatMap(name =>
-            reportLeftover(path, `service ${name} of stack ${spec.name} is in no Compose file, and stays`),
+            reportLeftover(
+              path,
+              `service ${name} of stack ${spec.name} is in no Compose file, but is still deployed`,
+            ),
           ),
         ...Object.entries(images?.problems ?? {}).map(([image, why]) => {
           const help = "check the name, the registry, and the stack's 'logins'"
@@ -146,7 +151,7 @@ export function checkTemporaryConstraints({ spec: { name }, live }: StackObserva
 }
 
 function noteUnreadSecrets({ spec: { name, lacksSecrets } }: StackObservation): readonly Finding[] {
-  const message = `the secrets of stack ${name} could not be read, so a change of them is not seen`
+  const message = `the secrets of stack ${name} could not be read, so runbook cannot tell whether they changed`
   return lacksSecrets ? [createFinding('RB1335', ['stacks', name], message)] : []
 }
 
@@ -182,7 +187,7 @@ function checkExternalObjects(
 }
 
 function describeCreation(kind: string, name: string): string {
-  if (kind === 'secret') return "give its content under the stack's 'secrets'"
+  if (kind === 'secret') return "define the secret under the stack's 'secrets'"
   const words = kind === 'network' ? `--driver overlay ${name}` : `${name} FILE`
   return `create it first: docker ${kind} create ${words}`
 }

@@ -19,7 +19,7 @@ export function checkIgnoredChanges(
     ...declared.networks.flatMap(({ key, name, wanted }) => {
       const existing = getOwn(live?.networks ?? {}, name)
       const keys = existing ? listNetworkDifferences(existing, readNetworkSettings(wanted)) : []
-      const message = `network ${name} differs in ${keys.join(', ')}, and Docker changes no existing network`
+      const message = `network ${name} differs in ${keys.join(', ')}, but Docker cannot change an existing network`
       const help = `give networks.${key} a new \`name\`; its services then restart in the new network`
       return keys.length > 0 ? createFinding('RB1324', path, message, help) : []
     }),
@@ -39,7 +39,7 @@ export function checkRoomForStartFirstUpdates(stack: StackObservation): readonly
   return stack.services.flatMap(({ name, declaredSpec, difference }) => {
     const changesWithoutRestart = difference?.restarts === false
     if (nodes.length === 0 || changesWithoutRestart || !lacksSparePlace(declaredSpec, nodes)) return []
-    const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} will find no place: with start-first, the old tasks still use their host port or max_replicas_per_node`
+    const message = `${difference ? 'this update' : 'the next update'} of service ${name} of stack ${stack.spec.name} cannot schedule its tasks: with start-first, the old tasks still use their host port or max_replicas_per_node`
     const help = `use \`order: stop-first\`${declaredSpec.Mode.Global ? '' : ', or add a node that fits'}`
     return createFinding('RB1326', ['stacks', stack.spec.name], message, help)
   })
@@ -68,8 +68,8 @@ export function checkPorts(
       for (const wanted of wantedPorts) {
         const rival = findRival(declaredSpec.Name, wanted)
         if (rival === undefined) continue
-        const message = `service ${declaredSpec.Name} publishes port ${wanted.port}, which service ${rival} has`
-        const help = `choose another port, or free it first in a release of its own`
+        const message = `service ${declaredSpec.Name} publishes port ${wanted.port}, which service ${rival} already uses`
+        const help = 'choose another port, or free this port in a separate release first'
         findings.push(createFinding('RB1327', ['stacks', stack.spec.name], message, help))
       }
     }
@@ -95,7 +95,7 @@ export function checkHostPorts(stacks: readonly StackObservation[]): readonly Fi
     const nodes = new Set(group.flatMap(user => user.nodes))
     const tasks = group.reduce((sum, user) => sum + user.tasks, 0)
     if (group.length < 2 || nodes.size === 0 || tasks <= nodes.size) return []
-    const message = `services ${group.map(({ name }) => name).join(', ')} need port ${port} of the host for ${tasks} tasks, but fit only on ${[...nodes].join(', ')}`
+    const message = `services ${group.map(({ name }) => name).join(', ')} need host port ${port} for ${tasks} tasks, but can only run on ${[...nodes].join(', ')}`
     const help = 'choose another port for one of them'
     return createFinding('RB1327', ['stacks', group.at(-1)?.stack ?? ''], message, help)
   })

@@ -83,7 +83,7 @@ export function checkPlacement(
       const [path, unplaced] = [['stacks', stack.name], countUnplacedTasks(spec, open)]
       const describeLack = (count: number): string => {
         const wanted = spec.Mode.Replicated?.Replicas ?? count
-        return `service ${name} of stack ${stack.name} has no place${count < wanted ? ` for ${count} of its ${wanted} tasks` : ''}`
+        return `service ${name} of stack ${stack.name} has no suitable node${count < wanted ? ` for ${count} of its ${wanted} tasks` : ''}`
       }
       if (unplaced > 0) {
         const causes = listFittingNodes(spec, nodes).flatMap(node =>
@@ -107,5 +107,5 @@ function describeNeededNode(spec: ServiceSpec): string {
   const maxPerNode = getTasksPerNode(spec)
   const condition = constraints ? ` with ${constraints.join(' and ')}` : ''
   const reason = maxPerNode ? `, since each runs at most ${maxPerNode} of its tasks` : ''
-  return `it needs another active node${condition}${reason}`
+  return `the service needs another active node${condition}${reason}`
 }

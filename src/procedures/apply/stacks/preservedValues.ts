@@ -54,7 +54,7 @@ export function noteReleasedValues(spec: StackSpec, releases: Releases): readonl
   return released.map(name => {
     const [deployed, written] = [findPresentRelease(releases)?.variables[name], spec.variables[name]]
     const message = `stack ${spec.name} runs with ${name}=${deployed ?? ''}, and the playbook has ${written ?? ''}`
-    const help = "the released value stays until the playbook's value changes, or --set gives another"
+    const help = "the deployed value stays until you change the playbook's value or pass another with --set"
     return createFinding('RB1334', ['stacks', spec.name, 'variables', name], message, help)
   })
 }
@@ -151,7 +151,7 @@ export function checkRevertedOverrides(
     const why =
       verdict === 'stays'
         ? 'the Compose files are not valid with that value'
-        : 'that release does not tell whether the playbook was edited since'
+        : 'that release does not record whether the playbook was edited since'
     const message = `release ${present.number} of stack ${written.name} has ${name}=${deployed} (${present.operator}, ${present.at}), and the playbook has ${wanted}; ${why}`
     const flags = formatFlagsOfRelease(present, name)
     const help = `to keep ${deployed}, write it into the playbook${flags ? `, or add ${flags}` : ''}. To deploy ${wanted}, give it with --set, or accept RB1329 for one apply`

@@ -148,7 +148,7 @@ export function checkRollbacks(topology: Topology, facts: Facts): readonly Findi
       if (!releases) return 'its releases could not be read'
       if (!release)
         return `the swarm keeps no ${target === 'previous' ? 'earlier release that is done' : 'such release'}`
-      if (!release.objects) return 'that release has never come up'
+      if (!release.objects) return 'that release never started successfully'
       if (!answer) return 'its specs could not be read'
       const refused = planStackRollback(topology, facts, spec, target)?.services.find(
         ({ difference }) => difference?.refusal,

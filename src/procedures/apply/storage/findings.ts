@@ -35,7 +35,7 @@ export function checkServingMembersUseShare(
 
 function reportShareFault(fault: ShareFault): Finding {
   const help =
-    '`runbook repair FILE` brings the member back to the shared storage, with what it wrote locally'
+    '`runbook repair FILE` returns the host to the shared storage, and copies the files that it wrote locally'
   return createFinding(
     SHARE_MISSING,
     ['storage'],
@@ -55,7 +55,7 @@ function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonl
   if (otherClusters.length === 0) return []
   const names = [...new Set(otherClusters)].join(', ')
   const message = `the registry of another cluster (${names}) already keeps its images in this storage`
-  const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its marker files .runbook-${otherClusters[0]}.* from the storage`
+  const help = `give this registry its own folder, export or bucket. If cluster ${names} no longer exists, or is this cluster's former name, delete its test files .runbook-${otherClusters[0]}.* from the storage`
   return [createFinding('RB0872', ['storage'], message, help)]
 }
 

@@ -48,7 +48,7 @@ export function planShareGuard({ topology, facts }: Context, needs: readonly Ste
       ...guardStep,
       id: `storage.guard@${host}`,
       kind: 'storage.guard',
-      title: `Keep the replica on ${host} from serving whenever it starts without ${folder}`,
+      title: `Require the shared folder ${folder} for the replica on ${host}`,
       host,
       needs,
       run: [
@@ -73,7 +73,7 @@ function buildRemoveGuardStep(host: HostName, needs: readonly StepId[]): Step {
     ...guardStep,
     id: `storage.unguard@${host}`,
     kind: 'storage.unguard',
-    title: `Remove the check for the shared folder from ${host}`,
+    title: `Remove the check for the shared folder on ${host}`,
     host,
     needs,
     run: [scriptOp(removeGuardScript, 'runbook-share-unguard', [], 60)],

@@ -79,7 +79,7 @@ function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' |
 }
 
 function buildLastCopyStep(move: StorageMove): Step {
-  const step = buildCopyStep(move, 'all', 'Copy the rest, and compare the two storages')
+  const step = buildCopyStep(move, 'all', 'Copy the remaining files, and compare the two storages')
   return {
     ...step,
     requires: move.pushesPausedChecks,

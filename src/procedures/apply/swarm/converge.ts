@@ -123,7 +123,7 @@ export function buildInitSwarmStep(
     ...stepDefaults,
     id: `swarm.init@${host}`,
     kind: 'swarm.init',
-    title: `Start the swarm on ${host}`,
+    title: `Create the swarm on ${host}`,
     section: MANAGERS,
     host,
     needs,
@@ -143,9 +143,7 @@ function buildSetAutolockStep(enabled: boolean, host: HostName, needs: readonly 
     ...stepDefaults,
     id: `swarm.autolock@${host}`,
     kind: 'swarm.autolock',
-    title: enabled
-      ? 'Have managers wait for a key whenever their engine restarts'
-      : 'Let managers restart without a key',
+    title: enabled ? "Turn on the swarm's autolock" : "Turn off the swarm's autolock",
     section: 'Swarm settings',
     host,
     needs,
@@ -204,7 +202,7 @@ function buildConfigureNodeStep(
     ...stepDefaults,
     id: `swarm.node@${host}`,
     kind: 'swarm.node',
-    title: `Set on node ${host}: ${changes.join(', ')}`,
+    title: `Update node ${host}: ${changes.join(', ')}`,
     section: NODES,
     host,
     needs,

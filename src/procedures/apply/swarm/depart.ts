@@ -81,7 +81,7 @@ export function buildDemoteNodeStep(
     kind: `${product}.demote`,
     title: alive
       ? `Demote ${name}${product === 'ucp' ? ' and wait until UCP has taken its controller off it' : ''}`
-      : `Demote ${name}, which is down, so that it counts as a manager no more`,
+      : `Demote ${name}, which is down`,
     section,
     host: primaryManager,
     needs: [],
@@ -160,7 +160,7 @@ function buildLeaveSwarmSteps(
       ...common,
       id: `${product}.strike@${host}`,
       kind: `${product}.strikeLeft`,
-      title: `Remove ${name} from the swarm's list of nodes once the managers see that it left`,
+      title: `Remove ${name} from the swarm's node list`,
       requires: [buildHasQuorumCheck(primaryManager), leftSwarmCheck],
       goal: [buildNodeByIdCheck(primaryManager, id, null)],
       run: [
@@ -175,7 +175,7 @@ function buildLeaveSwarmSteps(
     ...common,
     id: `ucp.sweep@${host}`,
     kind: 'ucp.sweep',
-    title: `Delete UCP's containers and volumes on ${name}, so that it can join again`,
+    title: `Delete UCP's containers and volumes on ${name}`,
     requires: [leftSwarmCheck],
     goal: [{ fact: 'ucp.remains', host, is: { containers: 0, volumes: 0 } }],
     run: [sweepUcpOp],
@@ -197,7 +197,7 @@ function buildForceRemoveNodeStep(
     ...stepDefaults,
     id: `${product}.strike@${primaryManager}:${id}`,
     kind: `${product}.strike`,
-    title: `Remove ${name} from the swarm's list of nodes; ${remark}`,
+    title: `Remove ${name} from the swarm's node list; ${remark}`,
     section,
     host: primaryManager,
     needs: [],

@@ -31,7 +31,7 @@ function withClearingFirst(join: Step, { ucp }: Topology, facts: Facts): Step {
   const isAboutOwnSwarmState = (check: Check) => isFact(check.fact, 'docker.swarm') && check.host === host
   return {
     ...join,
-    title: `${join.title}, after clearing what is left of its former membership in this swarm`,
+    title: `${join.title}, after deleting its old swarm state`,
     requires: join.requires.map(check => (isAboutOwnSwarmState(check) ? hasJoinedNoOtherSwarm : check)),
     run: [buildLeaveLostSwarmOp(), ...(ucp ? [sweepUcpOp] : []), ...join.run],
   }

@@ -21,8 +21,8 @@ import type { Facts } from '../../../plan/fact.ts'
 import { getSwarmField } from '../../../products/docker/engineState.ts'
 import { findDecryptedKeyForNewCluster } from '../../../diagnosis/unlockKey.ts'
 
-export const SURVIVOR_SECTION = 'One manager alone'
-const REJOIN_SECTION = 'Managers that come back'
+export const SURVIVOR_SECTION = 'Recovery on one manager'
+const REJOIN_SECTION = 'Managers that rejoin'
 
 export interface SurvivingManager {
   readonly topology: Topology
@@ -81,7 +81,7 @@ export function buildRemoveLostNodesStep(
     ...stepDefaults,
     id: `${section}.forget@${host}`,
     kind: `${section}.forget`,
-    title: `Remove ${lostManagers.join(', ')} from the swarm's list of nodes; clear each disk before it joins again`,
+    title: `Remove ${lostManagers.join(', ')} from the swarm's node list; delete old swarm state before a rejoin`,
     section: SURVIVOR_SECTION,
     host,
     needs,
@@ -109,7 +109,7 @@ export function buildRejoinManagerStep({ topology, host: primary }: SurvivingMan
     ...stepDefaults,
     id: `${section}.rejoin@${host}`,
     kind: `${section}.rejoin`,
-    title: `Remove the old swarm from ${host}, join it as a manager and wait until ${ucp ? 'its UCP is healthy' : 'the others reach it'}`,
+    title: `Delete the old swarm state and rejoin as a manager on ${host}`,
     section: REJOIN_SECTION,
     host,
     needs: [],

@@ -45,7 +45,7 @@ export function checkForeignSwarms(
 function checkPrimaryIsNoStrandedNode(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
   if (diagnoseHost(facts, host).is !== 'waiting' || !lacksManagerState(topology, facts, host)) return []
   const managers = listKnownManagers(topology, facts, host)
-  const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) do not answer it`
+  const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) are unreachable`
   const help =
     'bring these managers back. If they are gone for good, `runbook recover FILE` names the procedure to follow'
   return [createFinding('RB0840', ['hosts', host], message, help, host)]
@@ -73,15 +73,15 @@ function createForeignSwarmFinding(
     return {
       ...common,
       message: `host ${host} has swarm data that is ${halted === 'locked' ? 'locked' : 'in an error state'}, but it is not a node of this playbook's swarm (manager ${primaryManager}). It either belongs to another swarm, or was removed from this one`,
-      help: `find out who uses the other swarm on host ${host}, which may have its last copy. If it is no longer needed, run there: docker swarm leave --force`,
+      help: `find out who uses the other swarm; host ${host} may have its last copy. If that swarm is no longer needed, run there: docker swarm leave --force`,
     }
   const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
   const isManagedStill = peers.some(peer => hasManagerState(facts, peer))
   if (wasInOwnSwarm && diagnoseSwarm(topology, facts).quorum === 'absent' && !isManagedStill)
     return {
       ...common,
-      message: `host ${host} is still in a swarm${managerList} that none of the playbook's managers has any more`,
-      help: `if a manager's old disk or a backup is left, bring that back. If not, run docker swarm leave --force on ${host}; apply then makes a new, empty swarm`,
+      message: `host ${host} is still in a swarm${managerList}, but none of the playbook's managers is in that swarm any more`,
+      help: `if a manager's old disk or a backup still exists, restore it. If not, run docker swarm leave --force on ${host}; apply then creates a new, empty swarm`,
     }
   // This host is in a swarm, but the playbook's first manager is not. That manager may have been reinstalled.
   // This host could then hold the last copy of the cluster's data, so the advice must not simply be to leave the swarm.
@@ -127,7 +127,7 @@ function checkUnlistedNodes(
       message: `the swarm of ${primaryManager} has nodes that the playbook does not name: ${linuxNames}`,
       help: installed
         ? `add them to the playbook, or list them in ${section}.keepNodes to leave them alone; to remove them, use absent.nodes or \`runbook apply FILE --prune\``
-        : 'add them to the playbook, or start from hosts that are in no swarm: installing UCP installs it on all of these',
+        : 'add them to the playbook, or start from hosts that are in no swarm: UCP is installed on every node of the swarm',
     })
   if (otherNames !== '')
     findings.push({

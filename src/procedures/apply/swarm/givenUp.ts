@@ -55,7 +55,7 @@ export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): r
   if (!takeover) return []
   const { running: staleManagers, successors: newManagers, remaining: newManagersWithState } = takeover
   const path = [getClusterSectionName(topology), 'managers']
-  const outdated = `the swarm gave up ${staleManagers.join(', ')} and went on with ${newManagers.join(', ')}`
+  const outdated = `the swarm declared ${staleManagers.join(', ')} lost and continued with ${newManagers.join(', ')}`
   const isNewerStateLost = newManagersWithState.length === 0
   if (isNewerStateLost) {
     const message = `${outdated}, whose state is lost. All changes since then are lost with it`

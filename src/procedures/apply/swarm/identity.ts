@@ -44,7 +44,7 @@ export function checkDuplicateNodeNames(
     .map(host => {
       const message = `host ${host} cannot join: another machine named ${host} is already an active node in the swarm of manager ${primaryManager}`
       const help =
-        `see whether ${primaryManager} at ${topology.hosts[primaryManager]?.address ?? ''} is a host of another cluster, as in a playbook that was copied; ` +
+        `check whether ${primaryManager} at ${topology.hosts[primaryManager]?.address ?? ''} belongs to another cluster, which can happen in a copied playbook; ` +
         `if ${host} was just rebuilt or has just left the swarm, try again in a minute`
       return createFinding('RB0828', ['hosts', host], message, help, host)
     })

@@ -146,7 +146,7 @@ export function prependCancelOfStuckJoin(step: Step): Step {
   const cancelJoinOp = execOp(['sh', '-c', CANCEL_JOIN_SCRIPT, 'runbook-docker-give-up-join'], 120)
   return {
     ...step,
-    title: `${step.title}, after ending its last attempt, which never came through`,
+    title: `${step.title}, after cancelling its failed join`,
     requires: step.requires.map(check =>
       isFact(check.fact, 'docker.swarm') && check.host === step.host
         ? { ...check, is: { nodeId: null } }

@@ -48,7 +48,7 @@ export function checkJoinKeepsQuorum(
   const reason = [
     ...(down.length > 0 ? [`${down.join(', ')} ${down.length === 1 ? 'is' : 'are'} down`] : []),
     ...(unknown.length > 0
-      ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
+      ? [`it is unknown whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
   const offline = down.filter(name => getHaltReason(facts, name) === undefined)

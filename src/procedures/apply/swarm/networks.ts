@@ -54,7 +54,7 @@ export function checkNetworkSettings(
         .join(', ')
         .replace('driver_opts', 'options')
         .replace('ipam', 'subnet')
-      const message = `network ${name} differs from the playbook in ${keys}, and Docker never changes a network`
+      const message = `network ${name} differs from the playbook in ${keys}, but Docker cannot change an existing network`
       const help = 'declare a network with a new name, and use that in the Compose files'
       return keys === '' ? [] : createFinding('RB1324', ['swarm', 'networks', name], message, help)
     },

@@ -151,7 +151,7 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
   if (!isJoinStep(step) || !leftovers) return step
   return {
     ...step,
-    title: `${step.title}, after deleting the containers and volumes that UCP ${leftovers.version} left there`,
+    title: `${step.title}, after deleting the leftovers of UCP ${leftovers.version}`,
     run: [sweepUcpOp, ...step.run],
     // If the leftovers are from the UCP version that the host is joining, deleting them loses nothing, because the join recreates
     // them.
@@ -178,7 +178,7 @@ function buildCopyCertificatesStep(files: CertificateSpec, host: HostName, needs
     ...stepDefaults,
     id: `ucp.certificates@${host}`,
     kind: 'ucp.certificates',
-    title: `Copy the playbook's certificate for UCP to ${host}`,
+    title: `Copy the playbook's UCP certificate to ${host}`,
     section: MANAGERS,
     host,
     needs,
@@ -199,7 +199,7 @@ function buildInstallUcpStep(
 ): Step {
   const isMissing = lookUpAnswer(ucpNodeQuery(host), facts) === null
   const isSwarm = isMissing && isActiveNode(facts, host)
-  const swarm = isSwarm ? 'into the swarm that is there' : 'which starts the swarm'
+  const swarm = isSwarm ? 'into the existing swarm' : 'creating the swarm'
   const license: readonly Op[] = ucp.license
     ? [
         { exec: { argv: ['install', '-d', '-m', '0700', '/etc/runbook'] }, timeoutSeconds: 10 },
@@ -285,7 +285,7 @@ function buildEnsureLicenseStep(
     title:
       renewedExpiry === undefined
         ? 'Check that UCP has its licence'
-        : `Give UCP the renewed licence, which ends ${renewedExpiry.slice(0, 10)}`,
+        : `Give UCP the renewed licence, which expires ${renewedExpiry.slice(0, 10)}`,
     section: SETTINGS,
     host,
     needs,

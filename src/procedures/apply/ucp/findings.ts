@@ -75,7 +75,7 @@ export function listUcpPreflightQueries(topology: Topology, facts?: Facts): read
 function checkDatabasesAreRepaired(topology: Topology, facts: Facts): readonly Finding[] {
   const host = findManagerWithUnrepairedUcp(topology, facts)
   if (host === undefined) return []
-  const message = `UCP's databases on ${host} still count on lost managers, so apply would wait for UCP in vain`
+  const message = `UCP's databases on ${host} still list lost managers as members, so UCP cannot become healthy`
   const help = `remove nothing on ${host}, and run \`runbook repair FILE\``
   return [{ ...createFinding('RB0809', ['ucp', 'managers'], message, help), severity: 'warning' }]
 }
@@ -117,7 +117,7 @@ function checkVersionChange(
     const version = getUcpVersion(host, facts)
     if (version === undefined || compareVersions(version, ucp.version) <= 0) return []
     const message = `${host} runs UCP ${version}, the playbook wants ${ucp.version}`
-    const help = `UCP cannot be downgraded. Your checkout may be older than what runs: run \`git pull\`, or write ${version}`
+    const help = `UCP cannot be downgraded. Your checkout may be out of date: run \`git pull\`, or write ${version}`
     return [createFinding('RB0841', path, message, help, host)]
   })
   const route = planUcpUpgradePath(ucp, facts)
@@ -157,7 +157,7 @@ function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] 
     if (state === undefined) return []
     const running = state === 'running'
     const message = running
-      ? `a UCP bootstrapper is running on ${host}`
+      ? `the UCP installer is running on ${host}`
       : `a container 'ucp' is left over on ${host} (${state})`
     const help = running
       ? `wait for it, or look at it with: docker logs ucp`

@@ -92,7 +92,7 @@ function checkRoleRequirements(
     const message = `${host} has ${freeMb} MB free under /var, a UCP ${role} needs ${required.leastMb} MB at the very least`
     report(blockingSeverity, message, diskHelp)
   } else if (freeMb !== undefined && freeMb < required.diskMb) {
-    const message = `${host} has ${freeMb} MB free under /var, ${required.diskMb} MB is asked of a UCP ${role}`
+    const message = `${host} has ${freeMb} MB free under /var, a UCP ${role} should have ${required.diskMb} MB`
     report('warning', message, diskHelp)
   }
   return findings

@@ -71,7 +71,7 @@ export function buildReplaceCertificateStep(
     ...stepDefaults,
     id: `ucp.recertify@${host}`,
     kind: 'ucp.recertify',
-    title: `Make UCP on ${host} serve the playbook's certificate`,
+    title: `Switch UCP to the playbook's certificate on ${host}`,
     section: 'UCP settings',
     host,
     needs: [],

@@ -106,7 +106,7 @@ export function buildReissueCertificateStep(
     ...stepDefaults,
     id: `ucp.sans@${host}`,
     kind: 'ucp.sans',
-    title: `Reissue ${host}'s certificate with all names in the playbook`,
+    title: `Reissue UCP's certificate with the playbook's names on ${host}`,
     section: SECTION,
     host,
     needs: [],

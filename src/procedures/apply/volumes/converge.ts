@@ -57,7 +57,7 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
     ...common,
     id: `volume.forget@${host}`,
     kind: 'volume.forget',
-    title: `Go on without the data of volume ${givenUp.join(', ')}`,
+    title: `Continue without the data of volume ${givenUp.join(', ')}`,
     run: [buildRecordOp(host, givenUp.map(name => `${name}\n`).join(''))],
     goal: [{ ...volumeUsageQuery(topology, host), is: { volumes: withoutRecords } }],
   }
@@ -66,7 +66,7 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
     ...common,
     id: `volume.check@${host}`,
     kind: 'volume.check',
-    title: 'Check that the services run where their data lies',
+    title: 'Check that each service runs on the node with its data',
     run: [{ await: [onVolumeHosts], withinSeconds: 30 }],
     goal: [onVolumeHosts],
   }

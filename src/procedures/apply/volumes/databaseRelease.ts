@@ -106,13 +106,13 @@ function warnOfMajorVersionChange(release: DatabaseRelease): readonly Finding[] 
   const step = from.map((number, i) => (to[i] ?? number) - number).find(difference => difference !== 0)
   if (image === lastImage || (isKnown && step === undefined)) return []
   const message = isKnown
-    ? `service ${name} goes from major version ${from.join('.')} to ${to.join('.')}, and volume ${volume.name} has the files of ${from.join('.')}`
-    : `service ${name} gets another image, and the tags do not tell whether it has the major version that wrote volume ${volume.name}`
+    ? `service ${name} changes from major version ${from.join('.')} to ${to.join('.')}, but volume ${volume.name} has data files of version ${from.join('.')}`
+    : `service ${name} gets a new image, and the tags do not show whether it has the major version that wrote volume ${volume.name}`
   const restore = `\`runbook restore FILE --volume ${quote(volume.key)}\``
   const { upgrade } = server.versions
   let help = `stop its writers, and run \`runbook backup create FILE\`. Then \`runbook apply FILE --only ${name}\`, which fails, as the new server refuses those files. ${restore} loads the dump into it`
   if (upgrade)
-    help = `run \`runbook backup create FILE\` first, since only that backup leads back. ${upgrade}`
+    help = `run \`runbook backup create FILE\` first, since only that backup can undo the upgrade. ${upgrade}`
   if (step !== undefined && step < 0)
     help = `keep the newer version. Or apply, which may fail, and load a backup of the older version: ${restore} with --backup NAME`
   if (!isKnown) help = `name the version in the tag. If it is a later one, ${help}`

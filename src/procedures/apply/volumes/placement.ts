@@ -146,7 +146,7 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
         "is not under 'hosts'",
         'If it is gone for good, `runbook status FILE` names the backup once the swarm lists it as down',
       ]
-  const message = `volume ${volume.name} lies on ${host}, which is no longer a manager or worker in the playbook, and ${why}`
+  const message = `volume ${volume.name} is on ${host}, which is no longer a manager or worker in the playbook, and ${why}`
   return reportDataOutOfReach(volume, host, message, `list ${host} as a node again. ${help}`)
 }
 
@@ -164,12 +164,12 @@ function reportLostOrStrandedData(
   // Lost data is just a warning here.
   // Refusing the plan would help only if a backup has the data, and we do not read the backups here.
   if (located.is === 'lost') {
-    const help = '`runbook status FILE` says whether a backup has it, and how to go on if none does'
+    const help = '`runbook status FILE` shows whether a backup has the volume, and how to continue otherwise'
     const loss = createFinding(DATA_LOST, path, `volume ${volume.name} ${located.why}`, help)
     return { ...loss, severity: 'warning' }
   }
   if (located.is !== 'stranded' || !mayMove) return undefined
-  const message = `the data of volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`
+  const message = `the data of volume ${volume.name} is on ${located.host}, but its service runs on ${runsOn.join(', ')}`
   const finding = createFinding('RB1444', path, message, adviseConstraint(located.host))
   if (!located.copy) return { ...finding, severity: 'warning' }
   return hasBackups(volume) ? finding : refuseOnlyApply(topology, finding)
@@ -187,7 +187,7 @@ function reportVolumeOnDrainedNode(topology: Topology, located: Located): Findin
   return reportDataOutOfReach(
     volume,
     host,
-    `volume ${volume.name} lies on ${host}, and its service is down for as long as that node is drained`,
+    `volume ${volume.name} is on ${host}, so its service is down for as long as that node is drained`,
     `keep ${host} active, or move the data to another node first. To drain ${host} all the same, accept RB1442 with \`host: ${host}\``,
   )
 }
@@ -242,8 +242,8 @@ function reportDataLeftBehind(
     return reportDataOutOfReach(
       volume,
       host,
-      `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the service is tied to it`,
-      `tie it first: \`runbook apply FILE --only ${untied.stack.name}\``,
+      `service ${untied.key} would move away from volume ${volume.name}: ${host} ${cause} before the service is pinned to it`,
+      `pin the service first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
   // A service whose constraints match no node may move too: Swarm starts it on whichever node is the first to match them.
   const mayMove = movable ?? !stillFits
@@ -251,11 +251,11 @@ function reportDataLeftBehind(
   const target = otherNodes.find(other => fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
     ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
-    : `give the volume a decision under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
+    : `add the volume under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
   return reportDataOutOfReach(
     volume,
     host,
-    `service ${user.key} would lose the data of volume ${volume.name}, which lies on ${host}: that node ${isLeaving ? 'is removed' : (cause ?? '')}`,
+    `service ${user.key} would lose the data of volume ${volume.name}, which is on ${host}: that node ${isLeaving ? 'is removed' : (cause ?? '')}`,
     isLeaving || !stillFits
       ? move
       : `to let the service wait for ${host}, ${adviseConstraint(host)}; or ${move}`,
@@ -273,11 +273,11 @@ function warnOfMove(
   const volumeHost = 'host' in located ? located.host : undefined
   const others = record ? [] : hostsWithData.filter(host => host !== volumeHost)
   const otherCopies = others.length > 0 ? `, with another copy on ${others.join(', ')}` : ''
-  const place = volumeHost ? `lies on ${volumeHost}${otherCopies}` : 'will lie on one node'
+  const place = volumeHost ? `is on ${volumeHost}${otherCopies}` : 'will be on only one node'
   return createFinding(
     'RB1441',
     getVolumePlaybookPath(volume),
     `volume ${volume.name} ${place}, and any restart may put service ${key} on a node without its data`,
-    `${adviseConstraint(volumeHost ?? places[0] ?? '')}${volumeHost ? ', since its data lies there' : ''}; or declare the volume \`disposable\``,
+    `${adviseConstraint(volumeHost ?? places[0] ?? '')}${volumeHost ? ', since its data is there' : ''}; or declare the volume \`disposable\``,
   )
 }

@@ -83,7 +83,7 @@ it('leaves DTR read-only under a new name, copies nothing over newer images, and
 it('says what to change where no balancer is managed, and is done only when the engines arrive', async () => {
   const waiting = await runHandover(unmanaged, installed.simulation, 'cutover', { servers })
   expect(waiting.plan.steps.at(-1)?.title).toBe(
-    'Wait for you to point dtr.example.com at harbor.example.com:443, in DNS or at your balancer',
+    'Wait for you to point dtr.example.com at harbor.example.com:443, in DNS or your load balancer',
   )
   expect(waiting.run.steps.get('migrate.arrive@d1')?.failure).toMatchObject({
     why: 'goal-not-met',
@@ -131,8 +131,8 @@ it.each([
 
 it.each([
   ['copy', ['moved_https', 'moved_https'], 'led to the open-source registry'],
-  ['back', ['dtr_https', 'dtr_https'], 'led to DTR'],
-  ['back', ['moved_https', 'dtr_https'], 'by one balancer'],
+  ['back', ['dtr_https', 'dtr_https'], 'sent to DTR'],
+  ['back', ['moved_https', 'dtr_https'], 'one load balancer'],
   ['cutover', ['dtr_https'], 'cannot tell'],
 ] as const)('refuses a %s while two balancers tell of the pools %j', (way, pools, message) => {
   const hosts = ['lb1', 'lb2']

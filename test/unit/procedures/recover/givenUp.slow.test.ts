@@ -101,7 +101,7 @@ describe.each(losses.map(([recipe, lost]) => ({ name: recipe.name, recipe, lost 
       strike(simulation)
       const [started, refusals] = await startAsApply(simulation)
       expect(members.filter(host => isEngineUp(started, host))).toEqual([])
-      expect(refusals).toContain(`RB1127 the cluster has gone on without ${members.join(', ')}`)
+      expect(refusals).toContain(`RB1127 the cluster has continued without ${members.join(', ')}`)
     })
 
     it('are taken back by site-rejoin', async () => {

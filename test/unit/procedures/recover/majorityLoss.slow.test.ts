@@ -188,12 +188,12 @@ describe('the registry has lost its majority', () => {
         },
         ['d1', 'd2', 'd3'],
       ),
-    ).toEqual([expect.stringMatching(/^RB0864 no host of a replica is left/)])
+    ).toEqual([expect.stringMatching(/^RB0864 all hosts of the DTR replicas are lost/)])
     expect(
       await refusal(e => {
         for (const host of ['d1', 'd2', 'd3']) destroy(e, host, true)
       }),
-    ).toEqual([expect.stringMatching(/^RB0862 .*no host that answers carries a part/)])
+    ).toEqual([expect.stringMatching(/^RB0862 .*no reachable host has any part/)])
   })
 
   it('goes on where somebody says, with a reason, that starting was tried and failed', async () => {

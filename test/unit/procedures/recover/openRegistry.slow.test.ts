@@ -50,7 +50,7 @@ it('stops at the storage with what hosts were told while it is away, and takes n
   expect(failed.map(([id]) => id)).toEqual(['storage.mark@r1', 'storage.mark@r2', 'storage.mark@r3'])
   expect(JSON.stringify(failed)).toContain('Connection refused')
   expect(errors(await open.observe(simulation, memberLoss.products([]))).join('\n')).toContain(
-    'r1, r2, r3 cannot use the storage: that is registry-storage-loss',
+    'r1, r2, r3 cannot use the storage: use registry-storage-loss',
   )
 })
 

@@ -78,7 +78,7 @@ describe('a site that comes back', () => {
     expect(old && hasQuorum(simulation, old.swarm)).toBe(true)
     const observation = await cluster.observe(simulation, siteRejoin.products([]))
     expect(observation.findings.map(({ code, message }) => `${code} ${message}`)).toContainEqual(
-      expect.stringMatching(/^RB0865 m1, m2 run at once/),
+      expect.stringMatching(/^RB0865 m1, m2 are running at the same time/),
     )
     const { plan } = observation
     let cleared = 0

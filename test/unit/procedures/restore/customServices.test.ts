@@ -30,7 +30,7 @@ function observe(members: string) {
 
 it.each([
   ['backup a does not have it', 'up up up', { data: [{ ...part, name: 'service other' }] }],
-  ['backup a is of staging', 'up up up', { set: { set: 'a', cluster: 'staging' } }],
+  ['backup a belongs to the cluster staging', 'up up up', { set: { set: 'a', cluster: 'staging' } }],
   ['the backup has a copy of it', 'up up up', { data: [{ ...part, how: 'copy' }] }],
   ['a member is not installed', 'up up bare', {}],
 ])('refuses to restore a service if %s', (why, members, change) => {

@@ -87,7 +87,7 @@ it.each<[string, Given]>([
   ['its service does not run', { copy: {} }],
   ['w2 does not answer', { silent: 'w2' }],
   [
-    'several nodes have a copy',
+    'several nodes each have their own copy',
     { uses: { ...recorded, volumes: { shop_uploads: { runsOn: ['w1', 'w2'] } } } },
   ],
 ])('a backup refuses a volume if %s', (why, given) => {

@@ -53,7 +53,7 @@ it('warns of a host without tar, if the playbook has backups', () => {
   expect(checkMachine(stdout, '')).toEqual([])
   expect(
     checkMachine(stdout, 'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }'),
-  ).toEqual(["m1 lacks GNU's tar, so a backup or restore fails there"])
+  ).toEqual(['m1 has no GNU tar, so a backup or restore fails there'])
 })
 
 it('warns of a confined curl', () => {

@@ -74,7 +74,7 @@ describe('a storage that was copied by hand', () => {
     const simulation = structuredClone(filled)
     setSimulatedStore(simulation, old, { files: {} })
     expect(await listRefusals(onNewExport, simulation)).toEqual([
-      expect.stringMatching(/^RB1057 .* the old storage shows no files to compare/),
+      expect.stringMatching(/^RB1057 .* the old storage has no files to compare/),
     ])
   })
 

@@ -30,7 +30,7 @@ describe('converge', () => {
     expect(
       steps.filter(({ section }) => section !== 'Docker Engine').map(({ id, title }) => `${id}: ${title}`),
     ).toEqual([
-      'ucp.install@m1: Install UCP 3.2.6 on m1, which starts the swarm',
+      'ucp.install@m1: Install UCP 3.2.6 on m1, creating the swarm',
       'ucp.join@m2: Join m2 as a manager and wait until its UCP is healthy',
       'ucp.join@m3: Join m3 as a manager and wait until its UCP is healthy',
       'ucp.join@w1: Join w1 as a worker',
@@ -49,7 +49,7 @@ describe('converge', () => {
       [factKey({ fact: 'ucp.node', host: 'm1' }), null],
     ])
     const install = planOf(platform(), seen).steps.find(({ id }) => id === 'ucp.install@m1')
-    expect(install?.title).toBe('Install UCP 3.2.6 on m1, into the swarm that is there')
+    expect(install?.title).toBe('Install UCP 3.2.6 on m1, into the existing swarm')
   })
 
   it('joins managers one after another, workers meanwhile, and settles the rest when all are there', () => {

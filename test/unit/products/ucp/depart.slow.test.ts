@@ -189,8 +189,8 @@ describe('a standing cluster', () => {
     expect(willRun.map(({ title, risk }) => `${risk}: ${title}`)).toEqual([
       'interrupts: Drain w2 and wait until no task runs on it',
       'irreversible: Make w2 leave the swarm',
-      "irreversible: Remove w2 from the swarm's list of nodes once the managers see that it left",
-      "irreversible: Delete UCP's containers and volumes on w2, so that it can join again",
+      "irreversible: Remove w2 from the swarm's node list",
+      "irreversible: Delete UCP's containers and volumes on w2",
     ])
     expect(names(done.simulation)).not.toContain('w2 worker')
     expect((done.simulation.hosts['w2']?.state['docker'] as { containers: object }).containers).toEqual({})
@@ -236,8 +236,8 @@ describe('a standing cluster', () => {
     const { done, failures, second, willRun, lowest } = await applied(topology, simulation)
     expect(failures).toEqual([])
     expect(willRun.filter(({ id }) => id.startsWith('ucp.')).map(({ title }) => title)).toEqual([
-      'Demote m3, which is down, so that it counts as a manager no more',
-      "Remove m3 from the swarm's list of nodes; its host is not touched, and keeps its swarm state",
+      'Demote m3, which is down',
+      "Remove m3 from the swarm's node list; its host is not touched, and keeps its swarm state",
       'Join m4 as a manager and wait until its UCP is healthy',
     ])
     expect(names(done.simulation)).toEqual(NODES_WITH_M4)

@@ -75,6 +75,6 @@ it('judges a manager that has just lost its power as it is judged a minute later
 
 it('does not call a manager down of which nobody can tell', () => {
   expect(listFindings('m1 m2 m4', 'm1 m2 m3?')).toEqual([
-    'm4 cannot safely join as a manager while nobody can tell whether m3 is up: during the join only 2 of 4 managers would be up, and a quorum needs 3',
+    'm4 cannot safely join as a manager while it is unknown whether m3 is up: during the join only 2 of 4 managers would be up, and a quorum needs 3',
   ])
 })

@@ -90,7 +90,7 @@ describe('a host whose engine is pending', () => {
     expect([refused, recipes]).toEqual([[], []])
     expect(running).toEqual([`ucp.join@${host}`])
     const join = plan.steps.find(({ id }) => id === `ucp.join@${host}`)
-    expect(join?.title).toContain('after ending its last attempt')
+    expect(join?.title).toContain('after cancelling its failed join')
     const done = await simulateRun(plan, setup, {})
     expect(done.run.outcome).toBe('done')
     expect(findNodeOfHost(done.simulation, host)?.node.role).toBe(role)

@@ -73,7 +73,7 @@ describe('settings of a UCP that runs', () => {
     Object.assign(swarm?.configs ?? {}, { 'com.docker.license-0': old })
     const setup = { ...createSetup(read(renewed), simulation), file: () => renewed }
     const { plan, moving } = await moves(read(renewed), setup)
-    expect(moving).toEqual(['Give UCP the renewed licence, which ends 2027-01-31'])
+    expect(moving).toEqual(['Give UCP the renewed licence, which expires 2027-01-31'])
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     const after = { ...setup, simulation: done.simulation }

@@ -51,7 +51,7 @@ describe('a changed unit file', () => {
 it.each([
   [toSteps('service: { name: app, timeoutSeconds: 5 }'), "goes with 'state: completed'"],
   [toSteps(`when: 'startTime() > "2027"', show: x`), 'a condition cannot use the start time'],
-  [toSteps('file: { path: /tmp/*, state: absent }'), 'is not a pattern'],
+  [toSteps('file: { path: /tmp/*, state: absent }'), 'is not expanded'],
   [toSteps(`command: 'a \${{ startTime("%s") }}'`), 'is not a format of the start time'],
   [
     toSteps(`file: { path: '/srv/a-\${{ startTime("%F") }}', state: absent }`),

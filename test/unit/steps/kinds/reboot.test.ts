@@ -64,7 +64,7 @@ describe('a reboot', () => {
     ).toMatchObject([
       {
         code: 'RB0917',
-        message: "'Settings' runs on other hosts, and a host is rebooted only for what was changed there",
+        message: "'Settings' runs on other hosts, but a host is rebooted only for its own changes",
       },
     ])
   })

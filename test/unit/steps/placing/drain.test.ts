@@ -146,19 +146,19 @@ hosts:
     const group = (file: string): string =>
       `{ name: All, drain: { on: [lb], haproxy: a }, steps: [{ name: ${file}, hosts: [w1], file: { path: /${file}, content: x } }] }`
     expect(await told(`steps: [${group('one')}, ${group('two')}]\n`)).toEqual([
-      expect.stringContaining("RB0902 a step before it is called 'All out' already"),
-      expect.stringContaining("RB0902 a step before it is called 'All back' already"),
+      expect.stringContaining("RB0902 an earlier step is already called 'All out'"),
+      expect.stringContaining("RB0902 an earlier step is already called 'All back'"),
     ])
   })
 
   it.each([
-    ['{ on: [lb] }', "RB0903 'drain' has either 'haproxy', or 'out' and 'back'"],
+    ['{ on: [lb] }', "RB0903 'drain' needs either 'haproxy', or both 'out' and 'back'"],
     [
       '{ on: [lb], haproxy: a, out: { shell: x } }',
-      "RB0903 'drain' has either 'haproxy', or 'out' and 'back'",
+      "RB0903 'drain' needs either 'haproxy', or both 'out' and 'back'",
     ],
     ['{ on: [lbb], haproxy: a }', "RB0201 there is no host or role named 'lbb'"],
-    ['{ on: [lb], haproxy: a }, forEach: [x]', "RB0903 'drain' and 'forEach' do not go together"],
+    ['{ on: [lb], haproxy: a }, forEach: [x]', "RB0903 'drain' cannot be combined with 'forEach'"],
   ])('is refused: %s', async (drain, message) => {
     const inner = '{ name: one, hosts: [w1], file: { path: /one, content: x } }'
     expect(await told(`steps: [{ name: All, drain: ${drain}, steps: [${inner}] }]\n`)).toEqual([
@@ -190,9 +190,9 @@ loadBalancer: { kind: haproxy, hosts: [lb], ucp: { name: ucp.example.com, port: 
   it('leaves it with `drain: true`', async () => {
     const steps = await planned(patch('atOnce: 1, drain: true,'))
     expect(await own(patch('atOnce: 1, drain: true,'))).toEqual([
-      'Take m1 out of the balancer on lb',
+      'Take m1 out of the load balancer on lb',
       'Words on m1',
-      'Put m1 back into the balancer on lb',
+      'Put m1 back into the load balancer on lb',
       'Words on w1',
     ])
     const out = steps.find(({ id }) => id === 'steps.drain@m1:patch-out')
@@ -213,7 +213,7 @@ loadBalancer: { kind: haproxy, hosts: [lb], ucp: { name: ucp.example.com, port: 
 
   it('is refused where none of its hosts does', async () => {
     expect(await codes(patch('drain: true,', '[w1]'))).toEqual([
-      "RB0903 none of the hosts of 'Patch' stands behind a 'loadBalancer' of this playbook",
+      "RB0903 none of the hosts of 'Patch' is behind a 'loadBalancer' of this playbook",
     ])
   })
 })

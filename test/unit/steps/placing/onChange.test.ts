@@ -191,7 +191,7 @@ describe('onChange', () => {
     const { plan, facts } = await setup.plan()
     expect(reportOrphanedMarkers(topology, facts)).toEqual([])
     expect(lines(plan, facts)).toEqual([
-      "+ Keep 'time-service@m1' pending as 'clock@m1'",
+      "+ Carry the pending run of 'time-service@m1' over to 'clock@m1'",
       expect.stringContaining('Clock'),
     ])
     await setup.apply()
@@ -216,7 +216,7 @@ describe('onChange', () => {
           "'time-service' on m1 has been pending since run R7, but the playbook no longer has an onChange step of that name there",
       },
     ])
-    expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
+    expect(lines(plan, facts)).toEqual(["+ Discard the pending run of 'time-service@m1'"])
     await setup.apply()
     expect(Object.keys(files)).toEqual(['/etc/chrony.conf'])
     expect((await setup.plan()).plan.steps).toHaveLength(3)
@@ -231,7 +231,7 @@ describe('onChange', () => {
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await setup.plan()
     expect(reportOrphanedMarkers(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
-    expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
+    expect(lines(plan, facts)).toEqual(["+ Discard the pending run of 'time-service@m1'"])
     await setup.apply()
     expect((await setup.plan()).plan).toEqual(before.plan)
   })
@@ -254,17 +254,17 @@ describe('onChange', () => {
       "RB0917 steps.1.onChange.0: no step before this one is called 'Its servrs': did you mean 'Its servers'?",
     ])
     expect(wrong([restart(), servers()])).toEqual([
-      "RB0917 steps.0.onChange.0: no step before this one is called 'Its servers': what follows a change stands after it in the list",
+      "RB0917 steps.0.onChange.0: no step before this one is called 'Its servers': a step with 'onChange' must come after the step that it names",
     ])
     expect(wrong([servers(), servers('a\n', { name: 'b', onChange: ['Its servers'] })]).slice(0, 1)).toEqual([
-      "RB0903 steps.1.onChange: 'onChange' goes with command, service, reboot and groups, not with file, which runs whenever it is needed: delete 'onChange'",
+      "RB0903 steps.1.onChange: 'onChange' works with command, service, reboot and groups, not with file, which runs whenever it is needed: delete 'onChange'",
     ])
     expect(wrong([servers(), restart({}, service('running'))])).toEqual([
-      "RB0903 steps.1.onChange: 'onChange' goes with a service that is restarted, reloaded or completed, not with 'running': write 'state: restarted', which also means that it runs",
+      "RB0903 steps.1.onChange: 'onChange' requires a service that is restarted, reloaded or completed, not 'running': write 'state: restarted', which also means that it runs",
     ])
     const wait = step({ kind: 'waitFor', port: 80, withinSeconds: 5 }, { name: 'Its servers' })
     expect(wrong([wait, restart()])).toEqual([
-      "RB0917 steps.1.onChange.0: 'Its servers' changes nothing, so nothing can follow from it: name a step that does",
+      "RB0917 steps.1.onChange.0: 'Its servers' never changes anything, so it cannot trigger 'onChange': name a step that makes a change",
     ])
     const keys = '${{ {"path": "/etc/servers", "content": "a"} }}'
     expect(wrong([{ ...servers(), actions: [], whole: [{ kind: 'file', keys }] }, restart()])).toEqual([])

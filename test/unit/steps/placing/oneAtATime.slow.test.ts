@@ -334,13 +334,13 @@ describe('the firewall after the plan', () => {
     const { output } = await planSteps('registry-ha', steps, {
       meanwhile: simulation => Object.assign(getMutableSimulatedHostState(simulation, 'lb1'), { firewall }),
     })
-    expect(output).toMatch(/RB1230 lb1 .* 443\/tcp, and so cuts off the clients/)
+    expect(output).toMatch(/RB1230 lb1 .* 443\/tcp, which cuts off the clients/)
   })
 
   it('cuts off clients and the shared address on balancers', async () => {
     const { output } = await planSteps('registry-ha', [enable])
-    expect(output).toMatch(/lb1 .* 443\/tcp, and so cuts off the clients/)
-    expect(output).toMatch(/lb1 .* vrrp, and so cuts off the balancers' shared address/)
+    expect(output).toMatch(/lb1 .* 443\/tcp, which cuts off the clients/)
+    expect(output).toMatch(/lb1 .* vrrp, which cuts off the load balancers' shared address/)
   })
 })
 

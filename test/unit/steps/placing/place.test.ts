@@ -183,7 +183,7 @@ describe('place', () => {
       kinds,
     )
     expect(findings).toMatchObject([{ code: 'RB0911', severity: 'error', path: ['steps', 3, 'before'] }])
-    expect(findings[0]?.message).toContain("'dtr' itself comes after 'docker'")
+    expect(findings[0]?.message).toContain("'dtr' runs after 'docker'")
     expect(steps.map(({ id }) => id)).not.toContain('step.x@a')
     expect(
       insertPlaybookSteps(products, [own('x', { after: 'ucp', before: 'ucp' })], kinds).findings,
