@@ -5,7 +5,7 @@ waited=0
 while grep -qs ':1F0A 0*:0000 0A' /proc/net/tcp /proc/net/tcp6; do
   if [ $((waited += 1)) -gt 10 ]; then
     echo 'runbook: Docker has kept port 7946 of its former swarm open, and is restarted'
-    systemctl restart docker || exit
+    systemctl reset-failed docker 2>/dev/null; systemctl restart docker || exit
     break
   fi
   sleep 1

@@ -36,8 +36,12 @@ put containers "$later shop_web.1.k3 k3"; claim; put containers "$later wiki "; 
 touch -d '1 hour' volumes/db /var/lib/runbook/lease/1.beat; claim; wipe; gone volumes/db`,
   'restores into an empty share or a local folder, but not into a share with files': `stub df 'echo; echo nas:/live'; share
 put data/a rows; ends 3 share; says 'the share nas:/live'; stub df 'echo; echo /dev/sda1'; share`,
-  'has its engine restarted only if that keeps a network of the former swarm': `stub systemctl 'echo "$*" >>/host/called'; claim; wipe; never 'restart docker' called
+  'has its engine, which is in no swarm, restarted only if that keeps a network of the former swarm': `stub systemctl 'echo "$*" >>/host/called'; claim; wipe; never 'restart docker' called
     stub docker 'case $1 in info) echo inactive ;; network) echo qjk3873ow5rc ;; esac'; wipe; grep -qx 'restart docker' called`,
+  'has its engine restarted after a swarm, and loses the volume of a task that was still starting': `claim; put in-swarm active
+    stub docker 'cd /host; case "$1 $2" in info*) cat in-swarm ;; swarm*) echo inactive >in-swarm ;; "volume ls") ls volumes ;; "volume rm") rm "volumes/$4" ;; esac'
+    stub systemctl 'echo "$*" >>/host/called; [ $1 != restart ] || echo rows >/host/volumes/late'; wipe; gone volumes/late
+    grep -B 1 -x 'restart docker' called | grep -qx 'reset-failed docker'`,
   'has its engine restarted if that keeps the gossip port of the former swarm': `stub systemctl 'echo "$*" >>/host/called'; stub sleep ''
     stub grep 'case $* in */proc/net/tcp*) ;; *) exec /bin/grep "$@" ;; esac'; claim; wipe; grep -qx 'restart docker' called`,
   'is not wiped without a claim': 'put volumes/db rows; ends 3 wipe; has volumes/db rows',
