@@ -4,6 +4,7 @@ import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { digest } from '../plan/canonical.ts'
 import type { Exit } from '../plan/exit.ts'
+import { CAUSE_PREFIX } from '../plan/failureCause.ts'
 import { NO_STACK } from '../products/volumes/declared.ts'
 import { VOLUME_RECORD_LABEL } from '../products/volumes/scripts.ts'
 import type { Simulator, Simulation } from '../simulator/simulation.ts'
@@ -251,7 +252,8 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     if (update.code !== 0) return update
     return managerScripts['record']?.({ ...call, stdin: call.env['RECORD'] ?? '' }, swarm) ?? update
   },
-  report: ({ stdin = '' }) => (stdin.trim() === '' ? exit(0) : exit(1, '', stdin.replace(/^\S+ /, ''))),
+  report: ({ stdin = '' }) =>
+    stdin.trim() === '' ? exit(0) : exit(1, '', CAUSE_PREFIX + stdin.replace(/^\S+ /, '')),
   loader: ({ args: [name] }, swarm) => {
     const service = findService(swarm, name)
     if (service) service.hasLoader = true

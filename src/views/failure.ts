@@ -5,6 +5,7 @@ import { showCheck } from '../plan/show.ts'
 import type { Json } from '../plan/step.ts'
 import type { Event, Failure } from '../run/event.ts'
 import { isStopFailure } from '../run/fold.ts'
+import { sanitizeOutput } from './clean.ts'
 import { collapseMultilineArguments, collapseVariables, formatDuration } from './layout.ts'
 
 /** The word with which a log reports a step that did not complete. */
@@ -59,6 +60,16 @@ export function describeFailure(failure: Failure): string {
     case 'in-doubt':
       return `outcome unknown on ${failure.host}: ${failure.detail}`
   }
+}
+
+/** Describes a failure and its cause in one line, for reports that show neither its details nor the command's output. */
+export function summarizeFailure(failure: Failure): string {
+  const summary = describeFailure(failure)
+  if (failure.why === 'exit' && failure.lastLines.some(isCause)) return summary
+  const output = getFailureOutputTail(failure).filter(line => line.trim() !== '')
+  const scriptError = output.findLast(line => line.startsWith('runbook: '))?.slice('runbook: '.length)
+  const cause = ('reason' in failure ? failure.reason : undefined) ?? scriptError ?? output.at(-1)
+  return cause === undefined || summary.includes(cause) ? summary : `${summary}: ${sanitizeOutput(cause)}`
 }
 
 /** Describes an answer that differs from the expected one, as in 'not listening' or 'status 503, expected 200'. */

@@ -27,7 +27,8 @@ const listHosts = (areSpare: boolean) =>
 async function drill(code: number, ...flags: string[]): Promise<string> {
   const { out, err, ...ended } = await site.run([...DRILL, ...flags])
   console.info(err + out)
-  expect(ended.code).toBe(code)
+  // The drill's summary names the failed step and its cause, such as the error of a task that did not start.
+  expect(ended.code, `${err.split('\n').slice(-40).join('\n')}${out}`).toBe(code)
   return (err + out).replaceAll(/\s+/g, ' ')
 }
 

@@ -17,6 +17,7 @@ import { executePlan } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { monotonicMs } from '../../run/runtime.ts'
 import { isObject } from '../../plan/check.ts'
+import { summarizeFailure } from '../../views/failure.ts'
 import { MAX_REPAIR_STAGES } from '../../workflow/repair/stages.ts'
 
 const SOAK_POLL_MS = 1_000
@@ -162,9 +163,10 @@ export async function executePhasePlan(
   )
   await recordPossiblyActiveFaults(unconfirmedFaults, context)
   const [step, failed] = [...runState.steps].find(([, stepState]) => stepState.failure) ?? []
-  const reason = failed?.failure === undefined ? '' : `: ${step ?? ''}: ${failed.failure.why}`
+  const title = plan.steps.find(({ id }) => id === step)?.title ?? step
   const outcome = runState.outcome ?? 'stopped'
-  throw new PhaseEnd(outcome === 'failed' ? 'failed' : 'stopped', `the run ${outcome}${reason}`)
+  const reason = failed?.failure ? `${title}: ${summarizeFailure(failed.failure)}` : `the run ${outcome}`
+  throw new PhaseEnd(outcome === 'failed' ? 'failed' : 'stopped', reason)
 }
 
 const createInjectionEvent = ({ fault, host }: ActiveFault) =>

@@ -116,7 +116,8 @@ export const tasksFact: Fact<StackTasks> = {
   },
   parse: parseStackTasks,
   reason(answer) {
-    const waiting = Object.entries(answer?.services ?? {}).find(([, { ready }]) => !ready)
+    const unready = Object.entries(answer?.services ?? {}).filter(([, { ready }]) => !ready)
+    const waiting = unready.find(([, { error }]) => error !== undefined) ?? unready[0]
     if (waiting) return `${waiting[0]}: ${describeProgress(waiting[1])}`
     return answer ? 'all run, and are watched for a few seconds' : undefined
   },

@@ -1,5 +1,6 @@
 // The shell scripts that find and replace volumes on their nodes, and stop and start their services on a manager.
 import { embedScript } from '../../embed/script.ts'
+import { CAUSE_PREFIX } from '../../plan/failureCause.ts'
 import {
   CHANGED_DURING_COPY,
   COPY_DIFFERS,
@@ -114,7 +115,7 @@ ${recordScript}
  */
 export const reportStartScript = `read -r task reason
 [ -n "$task" ] || exit 0
-echo "$reason" >&2
+echo "${CAUSE_PREFIX}$reason" >&2
 ${SHOW_FAILED_TASK}`
 
 export const roomScript = embedScript('products/volumes/checkRoom.sh', VOLUME_CONSTANTS)

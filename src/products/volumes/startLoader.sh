@@ -14,7 +14,11 @@ answer=$(printf %s "$spec" | { printf 'header = "X-Registry-Auth: %s"\n' "$(prin
 case $answer in '{"message"'*) echo "Error response from daemon: $answer" >&2; exit 1 ;; esac
 deadline=$(($(date +%s) + $seconds))
 while state=$(docker service ps --no-trunc --format '{{.CurrentState}} {{.Error}}' "$loader") && [ "$(date +%s)" -lt $deadline ]; do
-  case $isolated$state in *Starting* | *Running* | *Failed* | *Complete*) exit 0 ;; *Rejected* | isolatedPending*insufficient*) break ;; esac
+  # A container that has run and ended has a log, which the next script quotes. For any other failure, only the task has the reason.
+  case $isolated$state in
+  *Starting* | *Running* | *Complete* | *Failed*'non-zero exit'*) exit 0 ;;
+  *Failed* | *Rejected* | isolatedPending*insufficient*) break ;;
+  esac
   sleep 0.25
 done
 echo "runbook: a copy of service $name does not come up on $host: $state" >&2

@@ -81,6 +81,17 @@ describe("a drill is judged against production's playbook", () => {
     ])
   })
 
+  it("names the task's error in its summary and its report if a service does not start", async () => {
+    const site = await open()
+    await succeed(site, NEW_DRILL)
+    site.simulation.shared['images'] = { 'web:1': 'crashing' }
+    const { code, stdout } = await site.type(DRILL)
+    expect(code).toBe(exits.failed)
+    const report = await site.type('runbook drill report --format md')
+    for (const text of [stdout, report.stdout])
+      expect(text.replaceAll(/\s+/g, ' ')).toContain('service web keeps failing: task: non-zero exit (1)')
+  })
+
   it.each([
     ['says that files and database are from different moments', ', stop: false', 1],
     ['does not say so of a backup with a stop', ', stop: true', 0],

@@ -177,6 +177,9 @@ grep -q 'network create.* --internal' calls; grep -q c2VjcmV0 header; never c2Vj
     'does not start without that network': `export BROKEN=network; echo {} | ends 1 start web h1 9 isolated; gone header`,
     'fails if the swarm refuses it': `export ANSWER='{"message":"no"}'; echo {} | ends 1 start web h1 9 ''`,
     'fails if its node rejects it': `TASK=Rejected; echo {} | ends 1 start web h1 9 ''`,
+    "fails with the task's error if its container cannot start": `TASK='Failed 1 second ago "starting container failed: no vxlan"'
+echo {} | ends 1 start web h1 9 ''; says 'starting container failed: no vxlan'`,
+    'leaves a container that has crashed to the script that reads its log': `TASK='Failed 1 second ago "task: non-zero exit (1)"'; echo {} | start web h1 9 ''`,
     'fails if no task comes up in time': `TASK=Pending; echo {} | ends 1 start web h1 0 ''; says 'does not come up'`,
     'is removed only once its network is': `export ANSWER=403; ends 1 remove web; ANSWER=404; remove web; grep -q 'DELETE.*services/runbook-loader-' calls`,
   },
