@@ -1,4 +1,5 @@
 import { factDocs, kindDocs } from '../src/cli/commands/explainDocs.ts'
+import { managerQuorumWords } from '../src/products/quorumWords.ts'
 
 const formatUnion = (names: readonly string[]): string =>
   [...new Set(names)]
@@ -8,7 +9,7 @@ const formatUnion = (names: readonly string[]): string =>
 
 /** Returns the text of src/plan/names.gen.ts. Tests add their toy kinds to its interface. */
 export function generateNames(): string {
-  return `// Made from the products' kinds and facts by \`npm run generate\`. Do not edit.
+  return `// Made from the products' kinds, facts and quorums by \`npm run generate\`. Do not edit.
 
 /** The kind of a step. A stored plan may have one that this version no longer makes. */
 export type KindName = keyof KindNames
@@ -18,5 +19,8 @@ export interface KindNames extends Record<BuiltInKindName, true> {}
 export type BuiltInKindName =
 ${formatUnion(kindDocs.map(({ kind }) => kind))}
 export type FactName =
-${formatUnion(factDocs.map(({ name }) => name))}`
+${formatUnion(factDocs.map(({ name }) => name))}
+// oxfmt-ignore
+export const MANAGER_QUORUMS = new Map(${JSON.stringify(Object.entries(managerQuorumWords))})
+`
 }

@@ -226,6 +226,7 @@ const runOrigin = object(
     ...{ tool: version, winds: listOf(word), mayFail: number, set: listOf(text), by: planCommand },
     inventory: text,
     approvalBranches: listOf(text),
+    numbered: listOf(text),
     risks: listOf(object({ code: word, message: text }, { help: text })),
     reviewed: object({
       commit: text,

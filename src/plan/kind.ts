@@ -1,3 +1,4 @@
+import type { ClusterOverview } from './clusterOverview.ts'
 import type { Facts } from './fact.ts'
 import type { KindName } from './names.gen.ts'
 import type { Command, HostName, Plan, Step } from './step.ts'
@@ -27,6 +28,10 @@ export interface StepDescriber {
   interruption(step: Step): string | undefined
   isPermanent(step: Step): boolean
   isRemoval(step: Step): boolean
+  /** True if the step removes a member of the cluster, or the leftovers of a member. */
+  removesMember(step: Step): boolean
+  /** Says in a few sentences what the plan changes, such as '5 replicas become 3: d4 and d5 leave.' May be empty. */
+  summarize(plan: Plan, facts: Facts, overview?: ClusterOverview): string
   playbookCommands(step: Step): readonly { readonly label: string; readonly command: Command }[]
   /** Lists the commands that the playbook's `facts:` section runs, each with its host. The list may contain duplicates. */
   factCommands(plan: Plan, facts: Facts): readonly { readonly host: HostName; readonly command: Command }[]

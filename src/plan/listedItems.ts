@@ -1,5 +1,6 @@
 /** Turns the templates of a loop into one step for each item, once a run has read the list. Pure, so a resume gets the same steps. */
 import { canonicalJson, digest, sha256Hex, withDigestOf } from './canonical.ts'
+import { joinFirstNames } from './collections.ts'
 import {
   ITEM_ID_SEPARATOR,
   ITEM_NAME_PREFIX,
@@ -96,16 +97,23 @@ function buildEndOfLoop(template: Step, lastItemStep: readonly StepId[]): Step {
   }
 }
 
+const MAX_NAMED_ITEMS = 3
+
+/** Replaces `${{ item }}` and `${{ item.KEY }}` in a text for people by the values of these items. */
+export function fillInItems(text: string, items: readonly Json[]): string {
+  return text.replaceAll(/\$\{\{ item\.?([\w.]*) \}\}/g, (written, path: string) => {
+    const labels = items.map(item => labelItem(pickByPath(item, path) ?? written).slice(0, MAX_TITLE_CHARS))
+    return labels.length === 0 ? '(no items)' : joinFirstNames(labels, MAX_NAMED_ITEMS)
+  })
+}
+
 function copyForEachItem(body: readonly Step[], items: readonly Json[], firstNeeds: readonly StepId[]) {
   const texts = body.map(({ loop: _shared, ...step }) => JSON.stringify(step))
   const keys = listItemKeys(items)
   let needs = firstNeeds
   return items.flatMap((item, position) => {
     const key = keys[position] ?? ''
-    const fill = (text: string): string =>
-      text.replaceAll(/\$\{\{ item\.?([\w.]*) \}\}/g, (written, path: string) =>
-        labelItem(pickByPath(item, path) ?? written).slice(0, MAX_TITLE_CHARS),
-      )
+    const fill = (text: string): string => fillInItems(text, [item])
     return body.map(({ id, loop }, i): Step => {
       // The item goes in last, so that nothing in it is replaced.
       const text = (texts[i] ?? '')

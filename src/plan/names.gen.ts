@@ -1,4 +1,4 @@
-// Made from the products' kinds and facts by `npm run generate`. Do not edit.
+// Made from the products' kinds, facts and quorums by `npm run generate`. Do not edit.
 
 /** The kind of a step. A stored plan may have one that this version no longer makes. */
 export type KindName = keyof KindNames
@@ -462,3 +462,6 @@ export type FactName =
   | 'volume.requests'
   | 'volume.strays'
   | 'volume.uses'
+
+// oxfmt-ignore
+export const MANAGER_QUORUMS = new Map([["swarm raft","swarm managers"],["UCP etcd","UCP's settings database (etcd)"],["UCP auth store","UCP's user database"]])

@@ -13,11 +13,12 @@ import * as overview from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 import { getManualChecks, type FactDefinitions } from './printableRunbook.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
-import { getStepPosition } from './stepLookup.ts'
+import { withSequentialNumbers } from './outline.ts'
+import { getStepNumber } from './stepLookup.ts'
 
 /** Exports the plan as a standalone bash script, which runs the steps over ssh and asks the operator to confirm each check. */
 export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): string {
-  const report = escapeReportForDisplay(rawReport)
+  const report = withSequentialNumbers(escapeReportForDisplay(rawReport))
   const pending = overview.listPendingSteps(report)
   // The exported script connects to these hosts, so take them from the original report, which is not escaped for display.
   const { hosts } = rawReport.plan
@@ -99,7 +100,7 @@ function renderHostLine({ name, user, address, port, jump, sudo }: Host, script:
 }
 
 function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope): readonly string[] {
-  const number = getStepPosition(report.plan, step.id)
+  const number = getStepNumber(report, step.id)
   const { goal, requires } = getManualChecks(step)
   const askOnce = (check: Check): string => renderManualCheck(check, ASK_ONCE, script)
   const body = [

@@ -1,5 +1,6 @@
 import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
-import type { PlanSelection, Plan, Step } from '../plan/step.ts'
+import type { PlanSelection, Plan, Step, StepId } from '../plan/step.ts'
+import { withStepNumbers } from './outline.ts'
 import type { PlanReport } from './planReport.ts'
 
 /**
@@ -42,9 +43,14 @@ function escapeStepLabels(step: Step): Step {
  */
 const escapedReports = new WeakMap<PlanReport, PlanReport>()
 
+/** Returns the report as every view for people shows it: with escaped texts, and with numbered steps. */
 export function escapeReportForDisplay(report: PlanReport): PlanReport {
-  return escapedReports.getOrInsertComputed(report, () => escapeReport(report))
+  return escapedReports.getOrInsertComputed(report, () => withStepNumbers(escapeReport(report)))
 }
+
+/** Lists the steps in the order of their numbers. A run stores this list, so that a resume shows the same numbers. */
+export const listNumberedSteps = (report: PlanReport): readonly StepId[] =>
+  escapeReportForDisplay(report).numbered ?? []
 
 function escapeReport(report: PlanReport): PlanReport {
   const { after, edit, rehearsed, overview } = report

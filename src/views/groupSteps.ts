@@ -9,8 +9,6 @@ import { getStepPosition } from './stepLookup.ts'
 /** Steps that do the same thing on different hosts, and share one line of a plan or log. */
 export interface StepGroup {
   readonly steps: readonly [Step, ...Step[]]
-  /** The steps' numbers in the plan, as text: '7', '7-9', '7,9' or '7,9..31'. */
-  readonly numbers: string
   /** The title that the grouped steps share, with their host names removed. */
   readonly title: string
   /** The hosts as text, such as 'w1 to w9'. If the steps run on m1 but act on other hosts, the text is 'via m1'. */
@@ -125,7 +123,6 @@ export function summarizeStepsAsOneLine(plan: Plan, steps: StepGroup['steps']): 
   const resourceList = joinFirstNames(resources, MAX_RESOURCES_IN_TITLE)
   return {
     steps,
-    numbers: formatStepNumbers(plan, steps),
     title: `${sharedWording.prefix}${resourceList}${sharedWording.suffix}`,
     hosts: formatHostRanges([...new Set(steps.map(({ host }) => host))]),
     spansResources,
@@ -170,7 +167,7 @@ function summarizeStepsDifferingInHost(plan: Plan, steps: StepGroup['steps']): S
     countSequentialRounds(plan, { steps }) > 1
   const hostList = hasList || takeTurns ? formatHostsKeepingOrder(hostNames) : formatHostRanges(hostNames)
   const hosts = namesOtherHost && !namesOwnHost ? VIA_PREFIX + hostList : hostList
-  return { steps, numbers: formatStepNumbers(plan, steps), title, hosts }
+  return { steps, title, hosts }
 }
 
 /** Formats host names in the given order, using ranges such as 'w1 to w9' only if that preserves the order. */
@@ -198,14 +195,6 @@ function splitStepTitleAtHostNamesAndIds({ hosts }: Plan, step: Step): TitleTemp
     partStart = index + word.length
   }
   return { parts: [...parts, title.slice(partStart)], values }
-}
-
-export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
-  const numbers = steps.map(({ id }) => getStepPosition(plan, id)).sort((a, b) => a - b)
-  const [first = 0] = numbers
-  const last = numbers.at(-1) ?? first
-  if (numbers.length > 2 && last - first === numbers.length - 1) return `${first}-${last}`
-  return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
 /** Counts how many of a group's steps must run one after another, because of dependencies or shared hosts. */

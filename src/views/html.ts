@@ -3,7 +3,7 @@ import type { Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { listFindings } from './findings.ts'
-import { formatPlanTitle, listPlanImpacts } from './impact.ts'
+import { formatPlanTitle, listPlanImpacts, summarizeChanges } from './impact.ts'
 import { escapeMarkup, renderHtmlTable, renderHtmlPage } from './markup.ts'
 import { getPlanOutline, type OutlineEntry } from './outline.ts'
 import * as overview from './overview.ts'
@@ -20,6 +20,7 @@ import { mergeStepDetails, type Variant } from './variants.ts'
 export function renderPlanHtml(rawReport: PlanReport, playbook: string): string {
   const report = escapeReportForDisplay(rawReport)
   const title = formatPlanTitle(report)
+  const summary = summarizeChanges(report)
   const { changes, checks } = getPlanOutline(report)
   const programs = new ShellPrograms()
   const picture = buildPlanPicture(report)
@@ -42,7 +43,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
     renderShellPrograms(programs),
   ]
   const body = `<header>
-<h1>${escapeHtml(title)}</h1>
+<h1>${escapeHtml(title)}</h1>${summary === '' ? '' : `\n<p><strong>${escapeHtml(summary)}</strong></p>`}
 ${impact.length === 0 ? '' : `<ul>${impact.join('')}</ul>`}
 <p class="dim">${escapeHtml(`${overview.describeOmittedStepCounts(report)} ${overview.describeCriticalPathAndEstimateSource(report)}`.trim())} Plan <code>${report.digest}</code> of ${escapeHtml(playbook)}, ${escapeHtml(overview.describePlanSource(report))}.</p>
 </header>
@@ -87,8 +88,8 @@ function renderEntries(
   const listChanges = (step: Step) => listChangeDetails(report, step, true)
   const listCommands = (step: Step) => listCommandsAndDiffs(report, step, programs)
   const articles = entries.map(({ steps, numbers, marker, remarks, hosts, duration, rolling, ...entry }) => {
-    const changes = mergeStepDetails(report.plan, steps, listChanges, false)
-    const commands = mergeStepDetails(report.plan, steps, listCommands, true)
+    const changes = mergeStepDetails(report, steps, listChanges, false)
+    const commands = mergeStepDetails(report, steps, listCommands, true)
     return [
       rolling === undefined ? '' : `<p><strong>${escapeHtml(rolling)}:</strong></p>`,
       `<article><span>${numbers} ${marker}</span><div><h3 class="${entry.risk}">${escapeHtml(entry.title)}</h3>`,
@@ -130,11 +131,11 @@ function renderShellPrograms(programs: ShellPrograms): string {
 
 function renderQuorumTimeline(report: PlanReport): string {
   const rows = overview.buildQuorumTimeline(report)
-  const names = report.plan.quorums.map(quorum => quorum.name)
+  const columns = overview.listTimelineColumns(rows)
   if (rows.length <= 1) return ''
   const body = rows.map(row => [
     escapeHtml(row.label),
-    ...names.map(name => {
+    ...columns.map(({ name }) => {
       const after = row.after[name]
       const cell = escapeHtml(formatQuorumTableCell(row.low[name], after))
       const isAtRisk = after !== undefined && after.members > 1 && after.spare <= 0
@@ -143,7 +144,11 @@ function renderQuorumTimeline(report: PlanReport): string {
         : cell
     }),
   ])
-  const table = renderHtmlTable(['after step', ...names.map(escapeHtml)], body, 'steps')
+  const table = renderHtmlTable(
+    ['after step', ...columns.map(({ heading }) => escapeHtml(heading))],
+    body,
+    'steps',
+  )
   const legend = 'Members up / members (how many more can be lost; "low": while the step runs).'
   return renderSection('Quorum timeline', `${table}<p class="dim">${legend}</p>`)
 }

@@ -1,5 +1,4 @@
 import { isPlaybookAction } from '../plan/effects.ts'
-import { factKey } from '../plan/fact.ts'
 import { computeQuorumMargins, isMajorityLost, type Margin } from '../plan/quorum.ts'
 import { quote } from '../plan/quote.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
@@ -9,9 +8,15 @@ import { isSecretInputName } from '../plan/secretNames.ts'
 import type { Step } from '../plan/step.ts'
 import { hideUrlPasswords } from '../plan/urlPasswords.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
-import { shouldAppendHostsToGroupTitle, formatStepNumbers } from './groupSteps.ts'
+import { nameQuorums } from '../plan/quorumNames.ts'
+import { shouldAppendHostsToGroupTitle } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
-import { getPlanOutline, listChangesWithBulkActionsMerged, type OutlineEntry } from './outline.ts'
+import {
+  getPlanOutline,
+  listChangesWithBulkActionsMerged,
+  removesSomething,
+  type OutlineEntry,
+} from './outline.ts'
 import {
   formatNoChangesOrRefusal,
   describeSatisfiedSteps,
@@ -19,8 +24,8 @@ import {
   listPendingSteps,
 } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
-import { describeQuorumFailureTolerance } from './quorumText.ts'
-import { getStepPosition } from './stepLookup.ts'
+import { describeQuorumFailureTolerance, formatFailureTolerance } from './quorumText.ts'
+import { formatStepNumbers, getStepPosition } from './stepLookup.ts'
 import { groupBy } from './lists.ts'
 
 /** One line of the impact summary at the top of a printed plan, such as a warning about an interrupted service. */
@@ -33,7 +38,12 @@ export interface ImpactLine {
   readonly gist?: string
 }
 
-/** Returns a plan's first line, as in 'shop (production.yml): 2 changes on 1 host'. */
+/** Returns the sentences with which a plan begins, or '' if its steps say enough. */
+export function summarizeChanges({ plan, facts, overview, describer, unseen }: PlanReport): string {
+  return unseen ? '' : escapeToOneLine(describer?.summarize(plan, facts, overview) ?? '')
+}
+
+/** Returns a plan's title, as in 'shop (production.yml): 2 changes on 1 host'. */
 export function formatPlanTitle(report: PlanReport): string {
   const { name, inventory } = report.plan
   return `${name}${inventory === undefined ? '' : ` (${inventory})`}: ${formatPlanHeadline(report)}`
@@ -81,7 +91,7 @@ function listInputLines({ plan: { inputs = {} } }: PlanReport): readonly ImpactL
 function listEffects(report: PlanReport, folds: boolean): readonly ImpactLine[] {
   if (report.unseen) return []
   if (listPendingSteps(report).length === 0)
-    return [...(hasMemberDown(report) ? listQuorumChanges(report) : []), ...listRehearsalResultLines(report)]
+    return [...listQuorumChanges(report), ...listRehearsalResultLines(report)]
   const { changes } = getPlanOutline(report)
   const shownChanges = folds ? listChangesWithBulkActionsMerged(report) : changes
   const interruptions = listInterruptedServices(report, shownChanges)
@@ -103,6 +113,7 @@ function listEffects(report: PlanReport, folds: boolean): readonly ImpactLine[] 
       return { severity: 'warning', label: 'a rollback does not undo', text }
     }),
   )
+  const isRefused = report.findings.some(({ finding }) => finding.severity === 'error')
   const harmless = [
     ...(interruptions.length === 0 && !mayInterrupt ? ['no downtime'] : []),
     ...(irreversible.length + withoutUndo.length + notUndone.length === 0 ? ['nothing is irreversible'] : []),
@@ -115,46 +126,22 @@ function listEffects(report: PlanReport, folds: boolean): readonly ImpactLine[] 
     ...listIrreversible(report, irreversible),
     ...notUndone,
     ...(mayInterrupt ? [note("the playbook's irreversible steps may also interrupt a service")] : []),
-    ...(harmless === '' ? [] : [note(harmless + caveat)]),
-    ...(withoutUndo.every(isUndo) || !mayBeRolledBack(report)
-      ? []
-      : [note(describeRollbackLimit(report, withoutUndo))]),
+    ...(harmless === '' || isRefused ? [] : [note(harmless + caveat)]),
+    ...(irreversible.length === 0 ? describeRollbackLimit(report, changes).map(note) : []),
     ...listQuorumChanges(report),
     ...listRehearsalResultLines(report),
   ]
 }
 
-const listMargins = ({ plan, facts }: PlanReport): readonly Margin[] =>
-  Object.values(computeQuorumMargins(plan.quorums, facts))
-
-const hasMemberDown = (report: PlanReport): boolean =>
-  listMargins(report).some(({ up, members }) => up < members)
-
-/**
- * True if the plan sets up a cluster of which no member exists yet. The hosts of the open-source registry belong to no quorum, so
- * they are checked separately.
- */
-function isFirstInstallation(report: PlanReport): boolean {
-  const checks = report.plan.steps.flatMap(({ goal, requires }) => [...goal, ...requires])
-  const registryChecks = checks.filter(({ fact }) => fact === 'registry.member')
-  const areAbsent = [
-    ...listMargins(report).map(({ members }) => members === 0),
-    ...registryChecks.map(check => report.facts.get(factKey(check)) === null),
-  ]
-  return areAbsent.length > 0 && areAbsent.every(Boolean)
-}
-
-/** False for a backup, a restore or a first installation. Nobody rolls those back, so they need no note on rollback limits. */
-function mayBeRolledBack(report: PlanReport): boolean {
-  const { steps } = report.plan
-  // An upgrade may also take backups along the way, so treat the plan as a backup only if it ends by verifying a backup.
-  const isBackup = steps.findLast(({ kind }) => kind !== 'stack.wait')?.kind === 'backup.verify'
-  return !isFirstInstallation(report) && !isBackup && !steps.some(({ kind }) => kind.startsWith('restore.'))
-}
-
-function describeRollbackLimit({ plan }: PlanReport, withoutUndo: readonly Step[]): string {
-  const last = withoutUndo.reduce((max, { id }) => Math.max(max, getStepPosition(plan, id)), 0)
-  return `a rollback cannot undo step ${last} or earlier steps`
+/** Names the removals that a rollback would not undo. A rollback goes backwards, and stops at the first step without an undo. */
+function describeRollbackLimit(report: PlanReport, changes: readonly OutlineEntry[]): readonly string[] {
+  const blocking = changes.flatMap(({ steps }) => steps).filter(step => stopsRollback(step) && !isUndo(step))
+  const getPosition = ({ id }: Step): number => getStepPosition(report.plan, id)
+  const [last] = blocking.toSorted((a, b) => getPosition(b) - getPosition(a))
+  if (last === undefined) return []
+  const removals = changes.flatMap(({ steps }) => steps).filter(step => removesSomething(report, step))
+  const lost = removals.filter(step => getPosition(step) <= getPosition(last))
+  return lost.length === 0 ? [] : [`a rollback cannot undo ${formatStepRefs(report, lost)}`]
 }
 
 function listInterruptedServices(
@@ -181,40 +168,63 @@ function listDeletedData(report: PlanReport): readonly ImpactLine[] {
   const deletions = listPendingSteps(report).flatMap(step =>
     listDeletions(step).map(data => ({ step, data })),
   )
-  return groupBy(deletions, ({ data }) => data).map(group => {
+  const lines = groupBy(deletions, ({ data }) => data).map((group): ImpactLine => {
     const [{ data }] = group
     const steps = group.map(({ step }) => step)
-    const text = `${data} (${formatStepRefs(report, steps)})`
-    return { severity: 'error', label: 'deletes', text, gist: data }
+    return {
+      severity: 'error',
+      label: 'deletes',
+      text: `${data} (${formatStepRefs(report, steps)})`,
+      gist: data,
+    }
   })
+  return lines.length > MAX_ITEMS_IN_LINE ? lines : mergeLinesByLabel(lines)
 }
 
-/** If a plan has more irreversible changes than this, its summary merges those of the same kind into one line. */
-const MAX_SEPARATE_IRREVERSIBLE = 4
+/** A summary line lists at most this many deletions, or irreversible changes of one kind. */
+const MAX_ITEMS_IN_LINE = 4
+
+function mergeLinesByLabel(lines: readonly ImpactLine[]): readonly ImpactLine[] {
+  return groupBy(lines, ({ label }) => label).map(group => ({
+    severity: group.some(({ severity }) => severity === 'error') ? 'error' : group[0].severity,
+    label: group[0].label,
+    text: group.map(({ text }) => text).join('; '),
+    gist: [...new Set(group.map(({ gist, text }) => gist ?? text))].join('; '),
+  }))
+}
 
 function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]): readonly ImpactLine[] {
-  const getKey = ({ numbers, steps: [step] }: OutlineEntry): string =>
-    entries.length > MAX_SEPARATE_IRREVERSIBLE
-      ? `${step.kind} ${step.risk} ${step.undo === undefined}`
-      : numbers
-  return groupBy(entries, getKey).map(([first, ...others]) => {
-    const { kind, risk } = first.steps[0]
+  // The first sentence of the plan says who leaves, so the many steps of a departure need no titles here.
+  const departures = entries.filter(({ steps: [step] }) => report.describer?.removesMember(step))
+  const mergesDepartures = departures.length > 1 && summarizeChanges(report) !== ''
+  const getKey = (entry: OutlineEntry): string => {
+    const [{ kind, risk, undo }] = entry.steps
+    if (mergesDepartures && departures.includes(entry)) return 'departures'
+    return entries.length > MAX_ITEMS_IN_LINE ? `${kind} ${risk} ${undo === undefined}` : entry.numbers
+  }
+  const lines = groupBy(entries, getKey).map((group): ImpactLine => {
+    const [first, ...others] = group
+    const [step] = first.steps
     const similar = others.flatMap(({ steps }) => steps)
     const rest =
       similar.length === 0
         ? ''
         : `, and ${similar.length} more of this kind (${formatStepRefs(report, similar)})`
-    const explainHint = isPlaybookAction(first.steps[0]) ? '' : `; see runbook explain ${kind}`
+    const hasUndo = step.risk === 'irreversible' && !cannotBeUndone(step)
     return {
-      severity: risk === 'irreversible' ? 'error' : 'warning',
-      label:
-        cannotBeUndone(first.steps[0]) || risk !== 'irreversible'
-          ? 'cannot be undone'
-          : 'marked irreversible, with an undo',
-      text: formatStepGroupWithHosts(report, first) + rest + explainHint,
-      gist: [first, ...others].map(({ title }) => title.split('; ')[0]).join('; '),
+      severity: group.some(({ risk }) => risk === 'irreversible') ? 'error' : 'warning',
+      label: hasUndo ? 'marked irreversible, with an undo' : 'cannot be undone',
+      text:
+        getKey(first) === 'departures'
+          ? `the removals (${formatStepRefs(report, [...first.steps, ...similar])})`
+          : formatStepGroupWithHosts(report, first) + rest,
+      gist: group.map(({ title }) => title.split('; ')[0]).join('; '),
     }
   })
+  const builtInSteps = entries.map(({ steps: [step] }) => step).filter(step => !isPlaybookAction(step))
+  const [kind, ...otherKinds] = new Set(builtInSteps.map(step => step.kind))
+  const hint = kind === undefined || otherKinds.length > 0 ? '' : `; see runbook explain ${kind}`
+  return mergeLinesByLabel(lines).map((line, i) => (i === 0 ? { ...line, text: line.text + hint } : line))
 }
 
 function formatStepGroupWithHosts(report: PlanReport, group: OutlineEntry): string {
@@ -229,11 +239,11 @@ function formatStepGroupWithHosts(report: PlanReport, group: OutlineEntry): stri
   return `${title}${goalNote} (${formatStepRefs(report, steps)}${hostNote})`
 }
 
-function formatStepRefs({ plan }: PlanReport, steps: readonly Step[]): string {
-  return `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumbers(plan, steps)}`
+function formatStepRefs(report: PlanReport, steps: readonly Step[]): string {
+  return `${steps.length === 1 ? 'step' : 'steps'} ${formatStepNumbers(report, steps)}`
 }
 
-/** Describes how the plan changes the member counts of each cluster. Clusters with identical changes share one line. */
+/** Describes the quorums that change or are at risk. Quorums with the same description share one line. */
 function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
   const now = computeQuorumMargins(report.plan.quorums, report.facts)
   const lines = Object.entries(now).flatMap(([name, before]): ImpactLine[] => {
@@ -245,19 +255,29 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
       .flatMap(({ will, lowest: margins }) => (will === 'hold' ? [] : (margins[name] ?? [])))
       .reduce((min, margin) => (margin.members > 0 && margin.spare < min.spare ? margin : min), before)
     const dips = lowest.spare < Math.min(before.spare, after.spare)
-    const [from, to] = [describeQuorumState(before), describeQuorumState(after)]
-    const ofWorkingGroup = from === to ? `${from}, before and after` : `${from} -> ${to}`
     const change = isMajorityLost(before)
       ? `no quorum now; ${describeMembersAfterLoss(after)}`
-      : ofWorkingGroup
+      : describeQuorumChange(before, after)
     const spare = Math.min(lowest.spare, after.spare)
     const losesLastSpare = spare === 0 && before.spare > 0
     const severityWithQuorum = losesLastSpare ? 'warning' : 'note'
-    const dipNote = dips ? `; during the run only ${describeQuorumState(lowest)}` : ''
-    return [{ severity: spare < 0 ? 'error' : severityWithQuorum, label: name, text: change + dipNote }]
+    const text = [change, dips && `during the run only ${describeQuorumState(lowest)}`]
+      .filter(Boolean)
+      .join('; ')
+    return text === '' ? [] : [{ severity: spare < 0 ? 'error' : severityWithQuorum, label: name, text }]
   })
-  const joinLabels = (group: readonly ImpactLine[]): string => group.map(({ label }) => label).join(', ')
+  const joinLabels = (group: readonly ImpactLine[]): string => nameQuorums(group.map(({ label }) => label))
   return groupBy(lines, ({ text }) => text).map(group => ({ ...group[0], label: joinLabels(group) }))
+}
+
+/** Returns '' for a quorum that is complete, and stays as it is. */
+function describeQuorumChange(before: Margin, after: Margin): string {
+  const [from, to] = [describeQuorumState(before), describeQuorumState(after)]
+  const areAllUp = [before, after].every(({ up, members }) => members > 0 && up === members)
+  if (from === to) return areAllUp ? '' : `${from}, before and after`
+  if (!areAllUp || after.spare < 0) return `${from} -> ${to}`
+  const earlierSpare = before.spare === after.spare ? 'as before' : `instead of ${before.spare}`
+  return `${before.members} -> ${pluralize(after.members, 'member')}, ${formatFailureTolerance(after.spare)} ${earlierSpare}`
 }
 
 function describeMembersAfterLoss({ members, up }: Margin): string {

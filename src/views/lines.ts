@@ -5,7 +5,8 @@ import type { Event, StepResult } from '../run/event.ts'
 import { describeFailure, labelEnding, labelFailure } from './failure.ts'
 import { collapseMultilineArguments, pluralize, formatDuration } from './layout.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
-import type { View } from './view.ts'
+import { getStepNumber } from './stepLookup.ts'
+import { PLAIN_LABELS, type View } from './view.ts'
 import { type FactDescriptions, describeWhatStepWaitsFor, formatScalar } from './waiting.ts'
 
 /** A step that is silent for this long gets a heartbeat line, because CI systems kill silent jobs. */
@@ -22,9 +23,10 @@ export function createLogView(
   rawPlan: Plan,
   write: (text: string) => void,
   subjects: FactDescriptions = new Map(),
+  labels = PLAIN_LABELS,
 ): View {
   const plan = escapePlanForDisplay(rawPlan)
-  const steps = new Map(plan.steps.map((step, i) => [step.id, { step, position: i + 1 }]))
+  const steps = new Map(plan.steps.map(step => [step.id, step]))
   const hostWidth = Math.min(24, Math.max(4, ...plan.steps.map(step => step.host.length)))
   const digits = String(plan.steps.length).length
   const running = new Map<
@@ -34,12 +36,15 @@ export function createLogView(
 
   const writeLine = (at: string, host: string, text: string): void =>
     write(`${at.slice(11, 19)} ${host.padEnd(hostWidth)} ${text}\n`)
-  const getTitle = (id: StepId): string => steps.get(id)?.step.title ?? id
+  const getTitle = (id: StepId): string => {
+    const step = steps.get(id)
+    return step ? labels.getTitle(step) : id
+  }
   const getCounter = (id: StepId): string =>
-    `[${String(steps.get(id)?.position ?? 0).padStart(digits)}/${plan.steps.length}]`
+    `[${String(getStepNumber({ plan, numbered: labels.numbered }, id)).padStart(digits)}/${plan.steps.length}]`
   const logEvent = (event: Event, text: string): void => {
     if (!('step' in event)) return writeLine(event.at, '', text)
-    writeLine(event.at, 'host' in event ? event.host : (steps.get(event.step)?.step.host ?? ''), text)
+    writeLine(event.at, 'host' in event ? event.host : (steps.get(event.step)?.host ?? ''), text)
     const active = running.get(event.step)
     if (active) active.lastMs = Date.parse(event.at)
   }
@@ -57,7 +62,7 @@ export function createLogView(
           if (event.steps.length === 1) return
           return writeLine(event.at, event.host, `${pluralize(event.steps.length, 'step')} in one message`)
         case 'step-started': {
-          const step = steps.get(event.step)?.step
+          const step = steps.get(event.step)
           const now = Date.parse(event.at)
           if (step) running.set(event.step, { step, sinceMs: now, lastMs: now })
           const attempt = event.attempt > 1 ? `, attempt ${event.attempt}` : ''
@@ -76,7 +81,7 @@ export function createLogView(
           if (
             event.lacks ||
             event.skipped ||
-            (event.how === 'already' && hasLateCondition(steps.get(event.step)?.step))
+            (event.how === 'already' && hasLateCondition(steps.get(event.step)))
           )
             return logEnd(event, 'skipped')
           return logEnd(event, doneLabels[event.how])
@@ -93,7 +98,7 @@ export function createLogView(
         if (nowMs - active.lastMs < HEARTBEAT_MS) continue
         active.lastMs = nowMs
         const waiting = active.waitsFor === undefined ? '' : `, ${active.waitsFor}`
-        const text = `still running: ${active.step.title} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`
+        const text = `still running: ${labels.getTitle(active.step)} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`
         writeLine(new Date(nowMs).toISOString(), active.step.host, text)
       }
     },

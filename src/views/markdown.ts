@@ -5,7 +5,7 @@ import type { Plan, Step, StepId } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { type FindingEntry, summarizePreexistingFindings, listFindings } from './findings.ts'
-import { formatPlanTitle, listPlanImpacts } from './impact.ts'
+import { formatPlanTitle, listPlanImpacts, summarizeChanges } from './impact.ts'
 import { formatUtcTime } from './layout.ts'
 import { renderChangeTable, renderEntryDetails } from './markdownEntries.ts'
 import {
@@ -62,14 +62,15 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     showsAllDetails ? listCommandsAndDiffs(report, step, programs) : listChangeDetails(report, step, true)
   const entries = [...changes, ...checks].map(entry => ({
     entry,
-    variants:
-      detail === 'titles' ? [] : mergeStepDetails(report.plan, entry.steps, listDetails, showsAllDetails),
+    variants: detail === 'titles' ? [] : mergeStepDetails(report, entry.steps, listDetails, showsAllDetails),
   }))
   const findings = listFindings(report, showsAllDetails)
   const errors = findings.filter(({ severity }) => severity === 'error')
+  const summary = summarizeChanges(report)
   const paragraphs = [
     [
       renderHeadline(report),
+      ...(summary === '' ? [] : [`**${escapeMarkdown(summary)}**`, '']),
       ...(report.edit === undefined ? [] : [escapeMarkdown(report.edit), '']),
       ...renderRefusal(errors, rows),
       ...renderImpacts(report, rows),
@@ -214,15 +215,15 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
 
 function renderQuorumTimeline(report: PlanReport): readonly string[] {
   const rows = overview.buildQuorumTimeline(report)
-  const names = report.plan.quorums.map(quorum => quorum.name)
+  const columns = overview.listTimelineColumns(rows)
   if (rows.length <= 1) return []
   return [
     '#### Quorum timeline',
     ...renderMarkdownTable(
-      ['after step', ...names.map(escapeMarkdown)],
+      ['after step', ...columns.map(({ heading }) => escapeMarkdown(heading))],
       rows.map(row => [
         row.label === 'now' ? 'now' : `\`${row.label}\``,
-        ...names.map(name => formatQuorumTableCell(row.low[name], row.after[name])),
+        ...columns.map(({ name }) => formatQuorumTableCell(row.low[name], row.after[name])),
       ]),
     ),
     '',

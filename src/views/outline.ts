@@ -10,10 +10,12 @@ import { countSequentialRounds, groupSteps, listKeysOfMergedLines, type StepGrou
 import { formatMinutes } from './layout.ts'
 import { describeRunCondition, listPendingSteps } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
-import { findStepForecast, getStepPosition } from './stepLookup.ts'
+import { findStepForecast, formatStepNumbers, getStepNumber, getStepPosition } from './stepLookup.ts'
 
 /** One line of a printed plan, which covers a group of similar steps. */
 export interface OutlineEntry extends StepGroup {
+  /** The steps' numbers, such as '7' or '7-9'. */
+  readonly numbers: string
   /** Symbol before a step's title: '+' runs, '~' edits a file or is risky, '-' removes something, '?' runs only if needed. */
   readonly marker: '+' | '~' | '-' | '?'
   readonly risk: Risk
@@ -35,10 +37,33 @@ const outlineCache = new WeakMap<PlanReport, PlanOutline>()
 export function getPlanOutline(report: PlanReport): PlanOutline {
   const { unseen: couldNotSeeCluster } = report
   if (couldNotSeeCluster) return { changes: [], checks: [] }
-  return outlineCache.getOrInsertComputed(report, () => ({
-    changes: buildOutlineEntries(report, listPendingChanges(report)),
-    checks: buildOutlineEntries(report, listPendingSteps(report).filter(isCheck)),
+  return outlineCache.getOrInsertComputed(report, () => {
+    const { changes, checks } = getLines(report)
+    return { changes: buildOutlineEntries(report, changes), checks: buildOutlineEntries(report, checks) }
+  })
+}
+
+const lineCache = new WeakMap<PlanReport, Record<keyof PlanOutline, readonly StepGroup[]>>()
+
+function getLines(report: PlanReport) {
+  return lineCache.getOrInsertComputed(report, () => ({
+    changes: groupIntoLines(report, listPendingChanges(report)),
+    checks: groupIntoLines(report, listPendingSteps(report).filter(isCheck)),
   }))
+}
+
+/** Numbers the steps in the order in which a plan shows them: the changes line by line, then the checks. */
+export function withStepNumbers(report: PlanReport): PlanReport {
+  const lines = getLines(report)
+  const numbered = [...lines.changes, ...lines.checks].flatMap(({ steps }) => steps.map(({ id }) => id))
+  const numberedReport = { ...report, numbered }
+  lineCache.set(numberedReport, lines)
+  return numberedReport
+}
+
+/** Numbers the steps in the order in which they run, for a checklist or script that performs one step at a time. */
+export function withSequentialNumbers(report: PlanReport): PlanReport {
+  return { ...report, numbered: listPendingSteps(report).map(({ id }) => id) }
 }
 
 /**
@@ -49,7 +74,9 @@ export function listChangesWithBulkActionsMerged(report: PlanReport): readonly O
   const { changes: unmerged } = getPlanOutline(report)
   const steps = listPendingChanges(report)
   const hasBulkActions = unmerged.length > 0 && listKeysOfMergedLines(steps).length > 0
-  return hasBulkActions ? buildOutlineEntries(report, steps, { mergesBulkActions: true }) : unmerged
+  return hasBulkActions
+    ? buildOutlineEntries(report, groupIntoLines(report, steps, { mergesBulkActions: true }))
+    : unmerged
 }
 
 export function listPendingChanges(report: PlanReport): readonly Step[] {
@@ -65,19 +92,18 @@ export function isCheck(step: Step): boolean {
 
 const STEP_NUMBERS = /steps? \d+(?:(?:, | and | to )\d+)*/g
 
-function buildOutlineEntries(
-  report: PlanReport,
-  steps: readonly Step[],
-  { mergesBulkActions = false } = {},
-): readonly OutlineEntry[] {
-  const { plan } = report
+function groupIntoLines(report: PlanReport, steps: readonly Step[], { mergesBulkActions = false } = {}) {
   const distinguish = (step: Step): string => {
     // Steps are grouped only if they have the same run condition, such as 'only if step 5 runs'. Ignore the step numbers
     // in the condition, because they differ from host to host.
     const condition = describeRunCondition(report, step).replaceAll(STEP_NUMBERS, '')
     return JSON.stringify([getForecast(report, step), step.opaque, step.undo === undefined, condition])
   }
-  const groups = groupSteps(plan, steps, distinguish, mergesBulkActions)
+  return groupSteps(report.plan, steps, distinguish, mergesBulkActions)
+}
+
+function buildOutlineEntries(report: PlanReport, groups: readonly StepGroup[]): readonly OutlineEntry[] {
+  const { plan } = report
   const turns = groups.map(group => countSequentialRounds(plan, group))
   // Detect a rolling update: the steps of one group are interleaved with the steps of the next group.
   const alternatesWithNext = groups.map((group, i) => {
@@ -91,9 +117,10 @@ function buildOutlineEntries(
     const isRolling = alternatesWithNext[i] === true || alternatesWithNext[i - 1] === true
     const pace = describePace(group.steps.length, groupTurns)
     const lastStep = groups[alternatesWithNext.indexOf(false, i)]?.steps.at(-1) ?? group.steps[0]
-    const range = [group.steps[0], lastStep].map(({ id }) => getStepPosition(plan, id)).join(' to ')
+    const range = [group.steps[0], lastStep].map(({ id }) => getStepNumber(report, id)).join(' to ')
     return {
       ...group,
+      numbers: formatStepNumbers(report, group.steps),
       marker: chooseStepSymbol(report, group.steps),
       risk: rateRisk(group.steps[0], report.describer),
       remarks: [...(groupTurns > 1 && !isRolling ? [pace] : []), ...listStepCaveats(report, group.steps)],
@@ -111,10 +138,13 @@ function describePace(steps: number, turns: number): string {
   return steps === turns ? 'one by one' : `in ${turns} turns`
 }
 
+export function removesSomething({ describer, facts }: PlanReport, step: Step): boolean {
+  return describer?.isRemoval(step) === true || classifyAsCreateUpdateOrDelete(step, facts) === 'delete'
+}
+
 function chooseStepSymbol(report: PlanReport, [step]: StepGroup['steps']): OutlineEntry['marker'] {
   if (getForecast(report, step) === 'depend') return '?'
-  const isRemoval = report.describer?.isRemoval(step) === true
-  if (isRemoval || classifyAsCreateUpdateOrDelete(step, report.facts) === 'delete') return '-'
+  if (removesSomething(report, step)) return '-'
   const editsFile = listFileChanges(step, report.present ?? new Map()).some(
     file => !file.isNew && file.diff !== '',
   )
@@ -123,7 +153,7 @@ function chooseStepSymbol(report: PlanReport, [step]: StepGroup['steps']): Outli
 
 function listStepCaveats(report: PlanReport, [step, ...others]: StepGroup['steps']): readonly string[] {
   const condition = describeRunCondition(report, step, others)
-  const isUnexplained = condition === '' && getForecast(report, step) === 'depend'
+  const isUnexplained = condition === '' && getForecast(report, step) === 'depend' && !isAssertOrShow(step)
   return [
     ...(condition === '' ? [] : [condition]),
     ...(isUnexplained ? ['only if needed, which could not be checked yet'] : []),

@@ -1,3 +1,4 @@
+import { isAssertOrShow } from '../plan/actionKinds.ts'
 import { isObject } from '../plan/check.ts'
 import { factKey, type Facts } from '../plan/fact.ts'
 import { stripHandlerBookkeeping, PENDING_MARKERS_FACT } from '../plan/markers.ts'
@@ -9,6 +10,7 @@ import { cannotBeUndone } from '../plan/reversible.ts'
 import type { Op, Step, StepId } from '../plan/step.ts'
 import type { StepForecast } from '../plan/forecast.ts'
 import { rateRisk } from '../plan/risk.ts'
+import { listQuorumNames, nameQuorums } from '../plan/quorumNames.ts'
 import {
   estimateCriticalPath,
   type DurationEstimate,
@@ -20,8 +22,8 @@ import { summarizePath } from './criticalPath.ts'
 import { formatMinutes, pluralize } from './layout.ts'
 import type { PlanReport } from './planReport.ts'
 import { nameQuorum } from './quorumText.ts'
-import { findStepForecast, getStepPosition } from './stepLookup.ts'
-import { compareSeverity } from './lists.ts'
+import { findStepForecast, getStepNumber, getStepPosition } from './stepLookup.ts'
+import { compareSeverity, groupBy } from './lists.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
 
 export interface RiskRow {
@@ -119,11 +121,12 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
       return explainWhichStepsTriggerThisStep(report, triggeringSteps, will === 'run')
     return will === 'run' ? '' : `only if ${formatStepList(report, triggeringSteps)} runs`
   }
+  // An assertion has no work that an earlier step could make necessary or unnecessary.
+  if (isAssertOrShow(step)) return ''
   if (after !== undefined) return `only if still needed after ${formatStepList(report, after)}`
-  if (will === 'depend' && decidingStepsText !== '')
-    return `only if its goal is not met after ${decidingStepsText}`
+  if (will === 'depend' && decidingStepsText !== '') return `only if needed, known after ${decidingStepsText}`
   if (invalidatingSteps === undefined) return ''
-  return `only if its goal is no longer met after ${formatStepList(report, invalidatingSteps)}`
+  return `only if needed again after ${formatStepList(report, invalidatingSteps)}`
 }
 
 function mergeStepForecasts({ forecasts }: PlanReport, steps: readonly Step[]): Partial<StepForecast> {
@@ -178,8 +181,13 @@ function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Fact
 const onlyWritesOrClearsMarkers = (op: Op) => 'exec' in op && stripHandlerBookkeeping(op.exec) === undefined
 
 /** Formats step numbers as 'step 5', 'steps 5 and 7' or 'steps 5 to 12'. */
-function formatStepList({ plan }: PlanReport, ids: readonly StepId[]): string {
-  const numbers = ids.map(id => getStepPosition(plan, id)).sort((a, b) => a - b)
+function formatStepList(report: PlanReport, ids: readonly StepId[]): string {
+  // Checks are numbered after all changes, so a range that ended with a check would span unrelated steps.
+  const changes = ids.filter(id =>
+    report.plan.steps[getStepPosition(report.plan, id) - 1]?.run.some(op => !('await' in op)),
+  )
+  const listed = ids.length > MAX_LISTED_STEPS && changes.length > 0 ? changes : ids
+  const numbers = listed.map(id => getStepNumber(report, id)).sort((a, b) => a - b)
   const last = numbers.at(-1) ?? ''
   if (numbers.length > MAX_LISTED_STEPS) return `steps ${numbers[0] ?? ''} to ${last}`
   if (numbers.length > 1) return `steps ${numbers.slice(0, -1).join(', ')} and ${last}`
@@ -228,7 +236,7 @@ export function countQueriedHosts({ plan }: PlanReport): number {
 export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
   return listPendingSteps(report)
     .flatMap((step): RiskRow[] => {
-      const row = { step, number: getStepPosition(report.plan, step.id), guard: describeSafeguard(step) }
+      const row = { step, number: getStepNumber(report, step.id), guard: describeSafeguard(step) }
       const undo = step.undo === undefined || cannotBeUndone(step) ? 'nothing undoes it' : 'can be undone'
       if (step.risk === 'irreversible')
         return [{ ...row, severity: 'error', reason: `irreversible, ${undo}` }]
@@ -256,8 +264,9 @@ function describeStepRiskToQuorum(report: PlanReport, step: Step): string | unde
   const quorumsAtWorstMoment = report.forecasts[stepIndex]?.lowest ?? {}
   for (const [name, during] of Object.entries(quorumsAtWorstMoment)) {
     if (!usesUpFailureTolerance(quorumsBeforeStep[name], during)) continue
-    if (during.spare === 0) return `${name} has no spare member (${during.up}/${during.members})`
-    return `${name} ${isMajorityLost(during) ? 'loses' : 'may lose'} its ${nameQuorum(during)}`
+    if (during.spare === 0)
+      return `${nameQuorums([name])}: no further member may fail (${during.up}/${during.members} up)`
+    return `${nameQuorums([name])}: the ${nameQuorum(during)} ${isMajorityLost(during) ? 'is' : 'may be'} lost`
   }
   return undefined
 }
@@ -284,13 +293,22 @@ export function buildQuorumTimeline(report: PlanReport): readonly TimelineRow[] 
         haveDifferentCounts(before[name], forecast.margins[name]) ||
         haveDifferentCounts(forecast.margins[name], forecast.lowest[name]),
     )
-    const number = getStepPosition(report.plan, forecast.step)
+    const number = getStepNumber(report, forecast.step)
     const label = number === 0 ? forecast.step : `${number} ${forecast.step}`
     if (changesQuorum && forecast.will !== 'hold')
       rows.push({ label, low: forecast.lowest, after: forecast.margins })
     before = forecast.margins
   }
   return rows
+}
+
+/** Lists the timeline's columns. Quorums whose counts are the same in every row share a column. */
+export function listTimelineColumns(
+  rows: readonly TimelineRow[],
+): readonly { name: string; heading: string }[] {
+  const getCounts = (name: string) => JSON.stringify(rows.map(({ low, after }) => [low[name], after[name]]))
+  const alike = groupBy(Object.keys(rows[0]?.after ?? {}), getCounts)
+  return alike.flatMap(names => listQuorumNames(names).map(heading => ({ name: names[0], heading })))
 }
 
 function haveDifferentCounts(a: Margin | undefined, b: Margin | undefined): boolean {

@@ -6,7 +6,7 @@ import type { Paces } from '../plan/pace.ts'
 import type { StepForecast } from '../plan/forecast.ts'
 import type { RehearsalResult } from '../plan/rehearsed.ts'
 import type { FactSource } from '../plan/saved.ts'
-import type { Digest, Plan } from '../plan/step.ts'
+import type { Digest, Plan, StepId } from '../plan/step.ts'
 import type { CurrentFiles } from './fileChange.ts'
 
 /** A validation error, warning or note, with its location in the playbook as `file:line:column`. */
@@ -45,4 +45,6 @@ export interface PlanReport {
   readonly unseen?: StoredFinding
   readonly describer?: StepDescriber
   readonly overview?: ClusterOverview
+  /** The steps that will or may act, in the order of their numbers on the screen. Set by `escapeReportForDisplay`. */
+  readonly numbered?: readonly StepId[] | undefined
 }

@@ -5,12 +5,14 @@ import { cannotBeUndone } from '../plan/reversible.ts'
 import { rateRisk } from '../plan/risk.ts'
 import type { Check, Step, Value } from '../plan/step.ts'
 import * as overview from './overview.ts'
+import { summarizeChanges } from './impact.ts'
 import { formatApproxDuration, pluralize } from './layout.ts'
 import { chooseFence, escapeMarkdown, renderInlineCode } from './markdownText.ts'
 import { renderMarkdownTable } from './markup.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import type { PlanReport } from './planReport.ts'
-import { getStepPosition } from './stepLookup.ts'
+import { withSequentialNumbers } from './outline.ts'
+import { getStepNumber } from './stepLookup.ts'
 
 /** Definitions of the host queries, by name. Each provides the command with which an operator checks a step by hand. */
 export type FactDefinitions = ReadonlyMap<
@@ -20,11 +22,13 @@ export type FactDefinitions = ReadonlyMap<
 
 /** Renders the plan as a Markdown checklist for manual execution, with preconditions, commands and checks per step. */
 export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinitions): string {
-  const report = escapeReportForDisplay(rawReport)
+  const report = withSequentialNumbers(escapeReportForDisplay(rawReport))
   const pending = overview.listPendingSteps(report)
+  const summary = summarizeChanges(report)
   const hosts = Object.values(report.plan.hosts)
   return [
     `# ${escapeMarkdown(report.plan.name)}: runbook on paper`,
+    ...(summary === '' ? [] : [`**${escapeMarkdown(summary)}**`]),
     '',
     `Plan \`${report.digest}\`. ${escapeMarkdown(overview.describePlanSource(report))}. ${pluralize(pending.length, 'step')}.`,
     '',
@@ -56,7 +60,7 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
   const { goal, requires } = getManualChecks(step)
   return [
     '',
-    `## ${getStepPosition(report.plan, step.id)}. ${escapeMarkdown(step.title)}`,
+    `## ${getStepNumber(report, step.id)}. ${escapeMarkdown(step.title)}`,
     '',
     `On **${escapeMarkdown(step.host)}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${rateRisk(step, report.describer)}${cannotBeUndone(step) || (step.risk !== 'none' && step.undo === undefined) ? ', nothing undoes it' : ''}. ${renderInlineCode(step.id)}`,
     ...(step.needs.length === 0

@@ -6,7 +6,7 @@ import { describeFailure } from './failure.ts'
 import { asciiGlyphs, renderProgressFrame, type ProgressRow, unicodeGlyphs } from './frame.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import { createScreen, type Terminal } from './screen.ts'
-import type { View } from './view.ts'
+import { PLAIN_LABELS, type StepLabels, type View } from './view.ts'
 import { type FactDescriptions, describeWhatStepWaitsFor } from './waiting.ts'
 
 /** Limits redrawing to ten frames per second, however much the hosts print. */
@@ -35,6 +35,7 @@ export function createProgressView(
   terminal: Terminal,
   past: readonly Event[] = [],
   subjects: FactDescriptions = new Map(),
+  labels = PLAIN_LABELS,
 ): View {
   const plan = escapePlanForDisplay(rawPlan)
   const progressByStep = new Map<StepId, StepProgress>(plan.steps.map(step => [step.id, { step, tail: [] }]))
@@ -49,7 +50,9 @@ export function createProgressView(
   let draw = (): void => {}
 
   const drawTasks = (tasks: readonly AnyTask[]): void => {
-    const rows = tasks.map((task, i) => toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? '')))
+    const rows = tasks.map((task, i) =>
+      toProgressRow(task, progressByStep.get(plan.steps[i]?.id ?? ''), labels),
+    )
     screen.draw(size =>
       renderProgressFrame(rows, {
         ...size,
@@ -186,9 +189,13 @@ function getRowState(task: AnyTask, result: StepResult | undefined): ProgressRow
   return task.isStarted() ? 'running' : 'waiting'
 }
 
-function toProgressRow(task: AnyTask, stepProgress: StepProgress | undefined): ProgressRow {
+function toProgressRow(
+  task: AnyTask,
+  stepProgress: StepProgress | undefined,
+  labels: StepLabels,
+): ProgressRow {
   return {
-    title: task.title ?? '',
+    title: stepProgress ? labels.getTitle(stepProgress.step) : '',
     host: stepProgress?.step.host ?? '',
     section: stepProgress?.step.section ?? '',
     state: getRowState(task, stepProgress?.result),

@@ -1,4 +1,5 @@
 import { isMajorityLost, type Margin } from '../plan/quorum.ts'
+import { nameQuorums } from '../plan/quorumNames.ts'
 import { pluralize } from './layout.ts'
 
 /** Formats a table cell with the number of cluster members that are up after a step, and how many of them may fail. */
@@ -16,7 +17,7 @@ function takesMemberDownTemporarily(duringStep: Margin, afterStep: Margin): bool
 }
 
 export function formatQuorumRow([name, margin]: readonly [string, Margin]): readonly string[] {
-  return ['', name, `${formatMembersUp(margin)} up`, describeQuorumFailureTolerance(margin)]
+  return ['', nameQuorums([name]), `${formatMembersUp(margin)} up`, describeQuorumFailureTolerance(margin)]
 }
 
 export function formatMembersUp(margin: Margin): string {

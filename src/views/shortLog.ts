@@ -12,8 +12,9 @@ import { labelFailure } from './failure.ts'
 import { groupBy } from './lists.ts'
 import { isCheck } from './outline.ts'
 import { listPendingSteps } from './overview.ts'
+import { formatStepNumbers } from './stepLookup.ts'
 import { createTurnTest } from './turns.ts'
-import type { View } from './view.ts'
+import { PLAIN_LABELS, type StepLabels, type View } from './view.ts'
 import { describeWhatStepWaitsFor, type FactDescriptions } from './waiting.ts'
 
 /** CI systems kill jobs that print nothing, so a "still running" line is logged after this much silence. */
@@ -23,6 +24,7 @@ const NEXT_HEARTBEAT_MS = 240_000
 export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
+  readonly labels?: StepLabels
   /** Whether the plan expects each step to run. A step that does nothing, as expected, is left out of the log. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
@@ -56,7 +58,7 @@ interface LineProgress {
  */
 export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): View {
   const plan = escapePlanForDisplay(rawPlan)
-  const { write, subjects, fullLog, isBrief } = options
+  const { write, subjects, fullLog, isBrief, labels = PLAIN_LABELS } = options
   const progressByStep = assignStepsToSharedLogLines(plan, options)
   const running = new Map<StepId, { readonly step: Step; readonly sinceMs: number; waitsFor?: string }>()
   const heldLines = new Set<LineProgress>()
@@ -67,10 +69,16 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     quiet = { sinceMs: Date.parse(at), limitMs }
     write(`${at.slice(11, 19)} ${text}\n`)
   }
-  const logSteps = (at: string, [first, ...others]: readonly Step[], outcome: string): void => {
-    if (first === undefined) return
-    const { numbers, title, hosts } = summarizeStepsAsOneLine(plan, [first, ...others])
-    log(at, `${numbers.padEnd(5)} ${title} [${hosts}] ${outcome}`)
+  const logSteps = (at: string, steps: readonly Step[], outcome: string): void => {
+    const titled = steps.map(step => (step.loop ? { ...step, title: labels.getTitle(step) } : step))
+    // Each host of a loop has its own items, so hosts share a line only if their items are the same.
+    for (const alike of groupBy(titled, ({ loop, title, host }) =>
+      loop ? title.replace(` on ${host}`, '') : '',
+    )) {
+      const { title, hosts } = summarizeStepsAsOneLine(plan, alike)
+      const numbers = formatStepNumbers({ plan, numbered: labels.numbered }, alike)
+      log(at, `${numbers.padEnd(5)} ${title} [${hosts}] ${outcome}`)
+    }
   }
   const flushGroup = (at: string, progress: LineProgress): void => {
     heldLines.delete(progress)
@@ -162,7 +170,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
       const waiting = oldest.waitsFor ? `, ${oldest.waitsFor}` : ''
       log(
         new Date(nowMs).toISOString(),
-        `still running: ${oldest.step.title} (${formatDuration((nowMs - oldest.sinceMs) / 1000)}${waiting})${others}`,
+        `still running: ${labels.getTitle(oldest.step)} (${formatDuration((nowMs - oldest.sinceMs) / 1000)}${waiting})${others}`,
         NEXT_HEARTBEAT_MS,
       )
     },

@@ -5,6 +5,7 @@ import { getRemarkKey } from '../plan/stepRemark.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { type FileChange, listFileChanges } from './fileChange.ts'
 import { pluralize } from './layout.ts'
+import { HIDDEN_LINE } from './masked.ts'
 import { isCheck } from './outline.ts'
 import type { PlanReport } from './planReport.ts'
 
@@ -127,10 +128,19 @@ function describeFileChange(
 /** Removes the headers of a unified diff. If context lines are shown, separates the hunks with '...'. */
 function stripDiffHeaders(diff: string, withContext: boolean): string {
   const lines = diff.split('\n').slice(3)
-  return withContext
+  const text = withContext
     ? lines.map(line => (line.startsWith('@@') ? ' ...' : line)).join('\n')
     : lines.filter(line => /^[+\\-]/.test(line)).join('\n')
+  return text.replaceAll(
+    REPEATED_HIDDEN_LINE,
+    (repeated, sign: string) => `${sign}(${repeated.split('\n').length} hidden lines)`,
+  )
 }
+
+const REPEATED_HIDDEN_LINE = new RegExp(
+  `^([-+ ])${RegExp.escape(HIDDEN_LINE)}(?:\\n\\1${RegExp.escape(HIDDEN_LINE)})+$`,
+  'gm',
+)
 
 interface ShellProgram {
   /** The script's name. Different scripts with the same name get the suffixes '.2', '.3' and so on. */

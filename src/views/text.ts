@@ -3,7 +3,7 @@ import type { Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { FACT_COMMANDS_HEADING, listFactCommandsWithTheirHosts } from './factCommands.ts'
 import { summarizePreexistingFindings, type FindingEntry, foldFindings, listFindings } from './findings.ts'
-import { formatPlanHeadline, formatPlanTitle, listPlanImpacts } from './impact.ts'
+import { formatPlanHeadline, formatPlanTitle, listPlanImpacts, summarizeChanges } from './impact.ts'
 import { plainStyle, type Style, pluralize, wrapCommand, wrapText } from './layout.ts'
 import { groupBy } from './lists.ts'
 import { getPlanOutline, listChangesWithBulkActionsMerged } from './outline.ts'
@@ -43,7 +43,7 @@ export function renderPlanText(
   const programs = new ShellPrograms()
   const listDetails = (step: Step): readonly Detail[] =>
     commands ? listCommandsAndDiffs(report, step, programs) : listChangeDetails(report, step, false)
-  const layout = { plan: report.plan, style, listDetails, isExact: commands }
+  const layout = { report, style, listDetails, isExact: commands }
   const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, style.columns, '  '))
   const problems = findings.filter(({ severity }) => severity !== 'note')
   const notes = findings.filter(({ severity }) => severity === 'note')
@@ -133,9 +133,11 @@ function renderPlanHeadlineAndImpacts(
   style: Style,
   options?: TextOptions,
 ): readonly string[] {
+  const summary = summarizeChanges(report)
   const impacts = listPlanImpacts(report, options)
   const colours = { error: style.red, warning: style.yellow, note: (line: string) => line }
   return [
+    ...(summary === '' ? [] : wrapText(summary, style.columns, '  ').map(style.bold)),
     ...wrapText(formatPlanTitle(report), style.columns, '  ').map(style.bold),
     ...impacts.flatMap(({ severity, label, text }) =>
       wrapText(`  ${label}${text === '' ? '' : `: ${text}`}`, style.columns, '    ').map(colours[severity]),

@@ -1,17 +1,17 @@
 import { rateRisk } from '../plan/risk.ts'
 import { showCheck } from '../plan/show.ts'
-import type { Plan, Step } from '../plan/step.ts'
+import type { Step } from '../plan/step.ts'
 import { escapeReportForDisplay } from './escapedPlan.ts'
 import { type Style, wrapCommand, wrapText } from './layout.ts'
 import type { OutlineEntry } from './outline.ts'
 import { describeRunCondition, formatStepDependencies } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
 import { type Detail, listCommandsAndDiffs, ShellPrograms } from './stepDetails.ts'
-import { findStepForecast } from './stepLookup.ts'
+import { findStepForecast, getStepNumber } from './stepLookup.ts'
 import { mergeStepDetails } from './variants.ts'
 
 interface EntryLayout {
-  readonly plan: Plan
+  readonly report: PlanReport
   readonly style: Style
   readonly listDetails: (step: Step) => readonly Detail[]
   /** True to print each host's commands in full, instead of merging similar commands with placeholders. */
@@ -23,13 +23,13 @@ interface EntryLayout {
 const MIN_ENTRIES_FOR_HEADINGS = 12
 
 export function renderEntries(entries: readonly OutlineEntry[], layout: EntryLayout): readonly string[] {
-  const { plan, style, listDetails, isExact, areChecks } = layout
+  const { report, style, listDetails, isExact, areChecks } = layout
   const numberWidth = entries.reduce((width, { numbers }) => Math.max(width, numbers.length), 2)
   const margin = ' '.repeat(numberWidth + 4)
   const hasHeadings = !areChecks && entries.length >= MIN_ENTRIES_FOR_HEADINGS
   return entries.flatMap((entry, i) => {
     const { section } = entry.steps[0]
-    const variants = mergeStepDetails(plan, entry.steps, listDetails, isExact)
+    const variants = mergeStepDetails(report, entry.steps, listDetails, isExact)
     const prefix = ` ${entry.numbers.padStart(numberWidth)} ${areChecks ? ' ' : entry.marker} `
     return [
       ...(hasHeadings && section !== entries[i - 1]?.steps[0].section ? [style.bold(section)] : []),
@@ -83,10 +83,10 @@ export function renderShellPrograms(programs: ShellPrograms, style: Style): read
     ])
 }
 
-/** Renders one step with all its commands, files and conditions. `position` starts at 1. */
-export function renderStepText(rawReport: PlanReport, position: number, style: Style): string {
+/** Renders one step with all its commands, files and conditions. `number` is the step's number on the screen. */
+export function renderStepText(rawReport: PlanReport, number: number, style: Style): string {
   const report = escapeReportForDisplay(rawReport)
-  const step = report.plan.steps[position - 1]
+  const step = report.plan.steps.find(({ id }) => getStepNumber(report, id) === number)
   if (step === undefined) return ''
   const programs = new ShellPrograms()
   const forecasts = { run: 'will run', hold: 'already done', depend: 'may run' }
@@ -103,7 +103,7 @@ export function renderStepText(rawReport: PlanReport, position: number, style: S
       renderStepDetail(detail, '    ', style),
     )
   const lines = [
-    ...wrapText(`${position} ${step.title}`, style.columns, '  ').map(style.bold),
+    ...wrapText(`${number} ${step.title}`, style.columns, '  ').map(style.bold),
     ...field(step.id, [status.filter(part => part !== '').join(', ')]),
     ...field('after', [formatStepDependencies(report, step)]),
     ...field('requires', step.requires.map(showCheck)),

@@ -1,15 +1,15 @@
 import { type RuntimeValue, findRuntimeValues } from '../plan/unknowns.ts'
 import { type Style, alignColumns, wrapText } from './layout.ts'
 import type { PlanReport } from './planReport.ts'
-import { getStepPosition } from './stepLookup.ts'
+import { getStepNumber } from './stepLookup.ts'
 
 /** Lists the values that are only known at run time, each with the step that produces it. */
 export function listRuntimeValues({ plan, forecasts }: PlanReport): readonly RuntimeValue[] {
   return findRuntimeValues(plan, forecasts)
 }
 
-export function describeWhenKnown({ plan }: PlanReport, { step, when }: RuntimeValue): string {
-  const number = getStepPosition(plan, step)
+export function describeWhenKnown(report: PlanReport, { step, when }: RuntimeValue): string {
+  const number = getStepNumber(report, step)
   return when === 'after' ? `after step ${number}` : `while step ${number} runs`
 }
 

@@ -1,8 +1,8 @@
 import type { Plan, Step } from '../plan/step.ts'
-import { formatStepNumbers } from './groupSteps.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import type { Detail } from './stepDetails.ts'
 import { groupBy } from './lists.ts'
+import { getStepNumber, type NumberedPlan } from './stepLookup.ts'
 
 /** The details (commands, diffs) that some steps of a group have in common. */
 export interface Variant {
@@ -26,7 +26,7 @@ const PLACEHOLDERS = ['«A»', '«B»', '«C»', '«D»', '«E»', '«F»']
  * @param isExact if true, avoids placeholders unless there are many variants, so that commands can be copied
  */
 export function mergeStepDetails(
-  plan: Plan,
+  report: NumberedPlan,
   steps: readonly Step[],
   listDetails: (step: Step) => readonly Detail[],
   isExact: boolean,
@@ -36,7 +36,7 @@ export function mergeStepDetails(
   const name = (members: readonly DetailedStep[]): string =>
     hasUniqueHosts
       ? formatHostRanges(members.map(({ step }) => step.host))
-      : `step ${members.map(({ step }) => formatStepNumbers(plan, [step])).join(', ')}`
+      : `step ${members.map(({ step }) => getStepNumber(report, step.id)).join(', ')}`
   const toVariant = (members: readonly DetailedStep[], details: readonly Detail[]): Variant =>
     members.length === steps.length
       ? { details }
@@ -47,7 +47,8 @@ export function mergeStepDetails(
     versions.length < minVariants ? versions.map(version => [version]) : groupBy(versions, getPunctuationKey)
   return shapes
     .flatMap(alike => {
-      const merged = alike.length < minVariants ? undefined : insertPlaceholders(plan, alike.flat(), name)
+      const merged =
+        alike.length < minVariants ? undefined : insertPlaceholders(report.plan, alike.flat(), name)
       return merged === undefined
         ? alike.map(members => toVariant(members, members[0].details))
         : [toVariant(alike.flat(), merged)]

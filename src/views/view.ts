@@ -1,3 +1,4 @@
+import type { Step, StepId } from '../plan/step.ts'
 import type { Event } from '../run/event.ts'
 
 /** Displays the progress of a run. A view is passive: it only reacts to the run's events and to ten clock ticks per second. */
@@ -13,3 +14,12 @@ export interface View {
   /** Leaves the last frame on screen and restores the terminal. Safe to call twice. */
   end(): Promise<void>
 }
+
+/** The numbers and titles by which a view of a run names the steps. */
+export interface StepLabels {
+  readonly numbered?: readonly StepId[] | undefined
+  /** Returns the step's title at this moment of the run. The title of a loop names its items. */
+  getTitle(step: Step): string
+}
+
+export const PLAIN_LABELS: StepLabels = { getTitle: ({ title }) => title }

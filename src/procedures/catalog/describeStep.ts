@@ -7,7 +7,8 @@ import { listProbedUserCommands } from '../../products/customServices/facts.ts'
 import { listFactCommands } from '../../steps/language/factCommands.ts'
 import { describeGoal, listPlaybookStepCommands } from '../customSteps/describe.ts'
 import { products } from './products.ts'
-import { isRemoval } from '../../products/stepEffects.ts'
+import { summarizePlan } from './summarizePlan.ts'
+import { getEffects, isRemoval } from '../../products/stepEffects.ts'
 
 const docsByKind = new Map(products.flatMap(product => product.kinds).map(doc => [doc.kind, doc]))
 
@@ -28,6 +29,8 @@ export const stepDescriber: StepDescriber = {
   },
   isPermanent: ({ kind }) => docsByKind.get(kind)?.permanent === true,
   isRemoval,
+  removesMember: step => ['node', 'replica'].includes(getEffects(step).removes ?? ''),
+  summarize: summarizePlan,
   playbookCommands: step =>
     comesFromPlaybook(step)
       ? listPlaybookStepCommands(step)

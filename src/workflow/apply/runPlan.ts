@@ -19,6 +19,7 @@ import {
   type RunOrigin,
   type StartedRun,
 } from '../runs/runFolder.ts'
+import { listNumberedSteps } from '../../views/escapedPlan.ts'
 import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
@@ -46,7 +47,8 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
   return code
 }
 
-function createRun({ request, hosts, report: { plan }, saved, args, io }: PlannedRun): StartedRun {
+function createRun({ request, hosts, report, saved, args, io }: PlannedRun): StartedRun {
+  const { plan } = report
   const { playbook } = request
   const { products, by: command } = request.command
   const { observation, runtime, hostKeys } = hosts
@@ -58,6 +60,7 @@ function createRun({ request, hosts, report: { plan }, saved, args, io }: Planne
     format: 'runbook.run/1',
     playbook: playbook.path,
     named: playbook.file,
+    numbered: listNumberedSteps(report),
     ...(playbook.topology.inventory !== undefined && { inventory: playbook.topology.inventory }),
     ssh: { ...playbook.topology.ssh, pins: hostKeys },
     ...(playbook.topology.prune && { prune: playbook.topology.prune }),

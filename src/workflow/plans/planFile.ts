@@ -26,6 +26,7 @@ import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
 import { markPreexistingFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
 import { type Style, plainStyle } from '../../views/layout.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { renderPlanText, type TextOptions } from '../../views/text.ts'
@@ -124,7 +125,7 @@ export async function renderPlan(
   { commands = false, verbose, folds, step, savedFileName }: RenderOptions = {},
 ): Promise<string> {
   const report = getPlanReport(saved)
-  if (step !== undefined) return renderStepText(report, requireStepNumber(saved, step, format), style)
+  if (step !== undefined) return renderStepText(report, requireStepNumber(report, step, format), style)
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
   switch (format) {
     case 'text':
@@ -161,17 +162,18 @@ export async function renderPlan(
   }
 }
 
-function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat): number {
+function requireStepNumber(report: PlanReport, step: number, format: PlanFormat): number {
   if (format !== 'text')
     throw new CommandError(
       'usage',
       `--step cannot be combined with --format ${format}`,
       'leave out --format, or use --commands',
     )
-  if (Number.isInteger(step) && step >= 1 && step <= plan.steps.length) return step
+  if (Number.isInteger(step) && step >= 1 && step <= report.plan.steps.length) return step
+  const shownCount = listPendingSteps(report).length
   throw new CommandError(
     'usage',
-    `--step takes the number of a step, and this plan has steps 1 to ${plan.steps.length}`,
+    `--step takes the number of a step, and this plan shows ${shownCount === 0 ? 'no steps' : `steps 1 to ${shownCount}`}`,
     'the plan shows the number at the start of each line',
   )
 }

@@ -10,7 +10,7 @@ import { createLogView } from '../../views/lines.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { createShortLogView } from '../../views/shortLog.ts'
 import { renderPlanHeader, renderPlanText } from '../../views/text.ts'
-import type { View } from '../../views/view.ts'
+import type { StepLabels, View } from '../../views/view.ts'
 import { withHangHints } from './hangHints.ts'
 import type { JournaledRun, Nesting } from './job.ts'
 import { listOpenCommands } from './openCommands.ts'
@@ -41,6 +41,7 @@ export interface DisplayFlags {
   readonly yesName?: string
 }
 
+type ShownRun = JournaledRun & { readonly labels: StepLabels }
 type CatchErrors = (action: () => void) => void
 
 const TICK_MS = 100
@@ -79,8 +80,8 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   const reattached = past
     ? listOpenCommands({ at, plan, past }).map(({ step }) => (step.isItem ? getTemplateId(step.id) : step.id))
     : []
-  const approved = { ...job, plan: withoutListedItems(plan) }
-  const foldItems = createItemFolder(past?.events ?? [])
+  const { foldItems, getTitle } = createItemFolder(past?.events ?? [], text => runtime.redact.text(text))
+  const approved = { ...job, plan: withoutListedItems(plan), labels: { numbered: job.numbered, getTitle } }
   const baseView = withFullLog(await createRunView(approved, safely), approved, safely)
   const view = withHangHints(baseView, approved.plan, formatRunArgument(at, io.cwd), reattached)
   const timer = setInterval(() => safely(() => view.tick(runtime.clock.now())), TICK_MS)
@@ -103,15 +104,21 @@ export async function openDisplay(job: JournaledRun): Promise<Display> {
   }
 }
 
-async function createRunView(job: JournaledRun, safely: CatchErrors): Promise<View> {
-  const { plan, past, output, runtime, io } = job
+async function createRunView(job: ShownRun, safely: CatchErrors): Promise<View> {
+  const { plan, past, output, runtime, labels, io } = job
   if (output === 'json') return createJsonLinesView(coalesceWrites(io.out, safely), io.err)
   if (output === 'plain' || io.terminal === undefined) {
     const write = coalesceWrites(io.err, safely)
-    return job.verbose === true ? createLogView(plan, write, runtime.facts) : openShortLog(job, write)
+    return job.verbose === true ? createLogView(plan, write, runtime.facts, labels) : openShortLog(job, write)
   }
   const { createProgressView } = await import('../../views/progress.ts')
-  return createProgressView(plan, io.terminal, listFinishedStepsThatResumeSkips(past?.events), runtime.facts)
+  return createProgressView(
+    plan,
+    io.terminal,
+    listFinishedStepsThatResumeSkips(past?.events),
+    runtime.facts,
+    labels,
+  )
 }
 
 function listFinishedStepsThatResumeSkips(events: readonly Event[] = []) {
@@ -135,13 +142,14 @@ function listFinishedStepsThatResumeSkips(events: readonly Event[] = []) {
 }
 
 function openShortLog(
-  { plan, at, past, report, runtime, nesting, io }: JournaledRun,
+  { plan, at, past, report, runtime, nesting, labels, io }: ShownRun,
   write: (text: string) => void,
 ): View {
   const path = join(at.folder, FULL_LOG)
   return createShortLogView(plan, {
     write,
     subjects: runtime.facts,
+    labels,
     isBrief: nesting?.isBrief === true,
     forecasts: report?.forecasts ?? [],
     endedEarlier: new Set(listFinishedStepsThatResumeSkips(past?.events).map(({ step }) => step)),
@@ -150,11 +158,11 @@ function openShortLog(
 }
 
 /** Writes the plan and the verbose log to the run's folder, whatever the view shows. */
-function withFullLog(view: View, { plan, at, report, runtime }: JournaledRun, safely: CatchErrors): View {
+function withFullLog(view: View, { plan, at, report, runtime, labels }: ShownRun, safely: CatchErrors): View {
   const path = join(at.folder, FULL_LOG)
   const append = coalesceWrites(text => appendFileSync(path, text, { mode: 0o600 }), safely)
   if (report !== undefined && countPendingSteps(report) > 0) append(`${renderPlanText(report)}\n`)
-  const full = createLogView(plan, append, runtime.facts)
+  const full = createLogView(plan, append, runtime.facts, labels)
   return {
     ...view,
     show(event) {

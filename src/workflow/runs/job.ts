@@ -43,6 +43,7 @@ export interface JournaledRun {
   readonly nesting?: Nesting | undefined
   /** The plan report that the user was shown before the run. Absent for a resumed run. */
   readonly report?: PlanReport
+  readonly numbered?: PlanReport['numbered']
   readonly parallel: number
   /** Sends steps to a host one at a time instead of in sequences. */
   readonly oneByOne?: boolean

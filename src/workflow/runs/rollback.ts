@@ -14,6 +14,7 @@ import type { Run } from '../../run/fold.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { withoutUnreachedSteps } from '../../run/recall.ts'
 import { planRollback } from '../../run/undo.ts'
+import { listNumberedSteps } from '../../views/escapedPlan.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { requireReachable } from '../observe/readHosts.ts'
 import { describeCleanup } from './describeCleanup.ts'
@@ -155,9 +156,9 @@ export async function undoRun(
   }
   if (lost) io.err(`rollback stops at ${describeLostRecord(lost)}\n`)
   await guardRollback(plan, observed.facts, origin, io)
-  await showAndConfirmRollback(plan, observed.facts, args, io)
+  const numbered = await showAndConfirmRollback(plan, observed.facts, args, io)
   const replacedIds = [storedRun, ...attempts].map(({ at }) => at.id)
-  const at = createRunFolder(runsDir, plan, { ...origin, winds: replacedIds }, runtime.clock.now())
+  const at = createRunFolder(runsDir, plan, { ...origin, winds: replacedIds, numbered }, runtime.clock.now())
   const code = await runLocked({
     plan,
     at,
@@ -227,7 +228,8 @@ function refuseLostRecord(step: Step, result: string): never {
   )
 }
 
-async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackArgs, io: Io): Promise<void> {
+/** Returns the ids of the steps in the order in which they were shown. */
+async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackArgs, io: Io) {
   const report: PlanReport = {
     plan,
     digest: digest(plan),
@@ -242,4 +244,5 @@ async function showAndConfirmRollback(plan: Plan, facts: Facts, args: RollbackAr
   print(renderPlanBeforeRun(report, { ...args, yes: false }, io))
   if (!args.yes)
     await requireTypedPlanConfirmation(plan.name, `\nType ${plan.name} to undo this: `, report, io)
+  return listNumberedSteps(report)
 }

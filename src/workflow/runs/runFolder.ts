@@ -50,6 +50,8 @@ export interface RunOrigin {
   readonly build?: string
   /** Ids of the runs that this run replaces or rolls back. The host locks that they left behind may be taken over. */
   readonly winds?: readonly string[]
+  /** The ids of the steps in the order of their numbers on the screen. Runs of older versions are numbered in plan order. */
+  readonly numbered?: readonly string[]
   readonly prune?: true
   readonly mayFail?: number
   readonly set?: readonly string[]

@@ -114,6 +114,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     code = await runPlanWithJournal({
       ...job,
       ...(past && { past }),
+      numbered: origin.numbered,
       observed: { facts, refs },
       sessions: wrapSessionsWithLockCheck(sessions, held.lease),
       continued: held.lease.continued,

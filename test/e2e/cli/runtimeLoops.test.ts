@@ -32,6 +32,22 @@ it('gives each host its own items, and lets the others go on if one may fail', a
   expect([(await type('resume')).code, hasEnded('h1')]).toEqual([0, true])
 })
 
+it('names the items in the progress lines, and keeps the numbers of the plan in a resume', async () => {
+  const done = '  - { name: Known, file: { path: /etc/known, content: a b } }\n'
+  const each = loop("command: { argv: [grep, -q, '${{ item }}', /etc/more] }")
+  const { put, type } = await open(each + done + "  - { name: Last, command: 'true' }\n", {
+    h1: 'a\nz',
+    h2: 'b',
+  })
+  for (const host of ['h1', 'h2']) put(host, 'more', 'a b')
+  const failed = (await type('apply loop.yml --yes')).text
+  expect(failed).toMatch(/:\d\d 3 +Each z \[h1\] FAILED/)
+  put('h1', 'more', 'a z')
+  const resumed = (await type('resume')).text
+  expect(resumed).toMatch(/:\d\d 3 +Each a, z \[h1\]/)
+  expect(resumed).toMatch(/:\d\d 5,6 +Last \[h1, h2\]/)
+})
+
 it('runs no cleanup of an item if the list is refused', async () => {
   const mend = 'rescue: [{ name: Mend, file: { path: /etc/mended, content: x } }]'
   const body = `maxItems: 1, steps: [{ name: Check, ${CHECK} }], ${mend}`

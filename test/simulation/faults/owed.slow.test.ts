@@ -48,7 +48,7 @@ it.skipIf(noSshd !== undefined)(
       expect(await host.run(mine, 'abandon', '-y')).toMatchObject({ code: 0 })
       const other = host.desk('other', withServer(host, 'two'))
       expect((await host.run(other, 'plan', 'site.yml')).output).toMatch(
-        /1 change on .* 3 ~ Time service \[pending since run \S+/,
+        /1 change on .* 1 ~ Time service \[pending since run \S+/,
       )
       expect(await host.run(other, 'apply', 'site.yml', '-y')).toMatchObject({ code: 0 })
       expect(host.calls()).toBe('restart chrony\nrestart chrony\n')

@@ -33,7 +33,9 @@ const countNow = ({ plan, facts }: Pick<Observation, 'plan' | 'facts'>) =>
 const countAtEnd = ({ plan, facts }: Observation) => toLines(forecastPlan(plan, facts).at(-1)?.margins)
 const forManagers = (count: string) =>
   expect.arrayContaining(
-    ['swarm raft', 'UCP etcd', 'UCP auth store'].map(group => `${group} ${count}`),
+    ['swarm managers', "UCP's settings database (etcd)", "UCP's user database"].map(
+      group => `${group} ${count}`,
+    ),
   ) as unknown
 
 describe('two of three managers are lost', () => {
@@ -43,9 +45,9 @@ describe('two of three managers are lost', () => {
   it('counts them as members that are down until each group is repaired', async () => {
     const observation = await cluster.observe(damage(), quorumLoss.products(lost), lost)
     expect(countNow(observation)).toEqual([
-      'swarm raft 0/3 up majority is lost',
-      'UCP etcd 1/3 up majority is lost',
-      'UCP auth store 1/3 up majority is lost',
+      'swarm managers 0/3 up majority is lost',
+      "UCP's settings database (etcd) 1/3 up majority is lost",
+      "UCP's user database 1/3 up majority is lost",
     ])
     expect(countAtEnd(observation)).toEqual(forManagers('1/1 up tolerates no failure'))
   })
@@ -55,7 +57,7 @@ describe('two of three managers are lost', () => {
     const bare = createBareSimulation(cluster.topology)
     for (const host of lost) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
     const observation = await cluster.observe(simulation, quorumLoss.products([]))
-    expect(countNow(observation)).toContain('UCP etcd 1/3 up majority is lost')
+    expect(countNow(observation)).toContain("UCP's settings database (etcd) 1/3 up majority is lost")
     expect(countAtEnd(observation)).toEqual(forManagers('3/3 up tolerates 1 failure'))
   })
 
@@ -67,8 +69,8 @@ describe('two of three managers are lost', () => {
     const { facts } = await cluster.observe(cut.simulation, quorumLoss.products(lost), lost)
     const unread = new Map([...facts].filter(([key]) => !key.startsWith('ucp.etcd@')))
     expect(countNow({ plan, facts: unread }).slice(0, 2)).toEqual([
-      'swarm raft 1/1 up tolerates no failure',
-      'UCP etcd 1/3 up state unknown for 2',
+      'swarm managers 1/1 up tolerates no failure',
+      "UCP's settings database (etcd) 1/3 up state unknown for 2",
     ])
   })
 

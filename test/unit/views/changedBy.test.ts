@@ -31,7 +31,7 @@ const report = (): PlanReport => {
 
 it('a step that holds until an earlier one has run is in every form, with that step and its risk', () => {
   const origin = { playbook: 'site.yml', places: {}, tool: '0' }
-  const output = 'only if its goal is no longer met after step 1'
+  const output = 'only if needed again after step 1'
   const text = renderPlanText(report()).replaceAll(/\s+/g, ' ')
   expect(text).toContain('1 change (+1 if needed) on 1 host')
   expect(text).toContain('cannot be undone: Convert the data (step 2 on m1)')

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { digest } from '../../../src/plan/canonical.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Plan } from '../../../src/plan/step.ts'
+import { escapeReportForDisplay } from '../../../src/views/escapedPlan.ts'
 import { renderPlanHtml } from '../../../src/views/html.ts'
 import { renderPlanJson } from '../../../src/views/json.ts'
 import { renderPlanJunit } from '../../../src/views/junit.ts'
@@ -22,13 +23,13 @@ const report = {
   digest: digest(plan),
   forecasts: forecastPlan(plan, sample.half),
 }
-const output = 'only if still needed after step 3'
+const output = 'only if still needed after step 1'
 
 describe('a step that is needed only if something does not come true by itself', () => {
   it('is said to be so, with the step it depends on, in every form that lists steps', () => {
     const text = renderPlanText(report)
     expect(text).toContain('1 change (+1 if needed) on 2 hosts')
-    expect(text).toContain('5 ? Put the three nodes behind the gate')
+    expect(text).toContain('2 ? Put the three nodes behind the gate')
     expect(text.replaceAll(/\s+/g, ' ')).toContain(output)
     expect(text).not.toContain('may run')
     expect(Math.max(...text.split('\n').map(line => line.length))).toBeLessThanOrEqual(80)
@@ -49,8 +50,10 @@ describe('a step that is needed only if something does not come true by itself',
     expect(renderPlanText(sample.report(new Map())).replaceAll(/\s+/g, ' ')).toContain(
       '? Install group 3.2 [only if needed, which could not be checked yet]',
     )
-    expect(plan.steps.map(step => describeRunCondition(report, step)).filter(one => one !== '')).toEqual([
-      output,
-    ])
+    expect(
+      plan.steps
+        .map(step => describeRunCondition(escapeReportForDisplay(report), step))
+        .filter(one => one !== ''),
+    ).toEqual([output])
   })
 })

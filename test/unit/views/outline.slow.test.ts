@@ -69,7 +69,7 @@ describe('the size of a plan and of its comment', () => {
     )
     expect(countLines(text)).toBeLessThanOrEqual(35)
     expect(Buffer.byteLength(comment)).toBeLessThanOrEqual(3000)
-    expect(words).toContain('DTR database: 2 members, tolerates no failure -> 3 members, tolerates 1 failure')
+    expect(words).toContain('DTR database: 2 -> 3 members, tolerates 1 failure instead of 0')
     expect(words).toContain('/etc/haproxy/haproxy.cfg: +3 -1')
     expect(words).toContain('+ server d3 198.51.100.23:443')
     expect(words).toContain('Not caused by this change: 1 note (RB0615).')
@@ -120,8 +120,8 @@ ${more}`)
   it('show a rolling change once, with its pace and what it interrupts', async () => {
     const { text, words } = await showPlan(release(1))
     expect(countLines(text)).toBeLessThan(30)
-    expect(words).toContain('Steps 1 to 250 roll through the hosts one by one:')
-    expect(words).toMatch(/interrupts: Web server, service nginx: restart \(steps 3,8\.\.\d+ on w1 to w50\)/)
+    expect(words).toContain('Steps 1 to 200 roll through the hosts one by one:')
+    expect(words).toMatch(/interrupts: Web server, service nginx: restart \(steps 101-150 on w1 to w50\)/)
     expect(words).toContain('service nginx: restart')
     expect(text.match(/\+hello/g)).toHaveLength(1)
     expect((await showPlan(release(10))).words).toContain('in 5 turns')
@@ -184,7 +184,7 @@ it('says that an upgrade of the engines interrupts containers and cannot be undo
   expect(words).toContain('interrupts: the containers on each host, for several minutes (steps 1-8)')
   expect(words).toContain('cannot be undone: Upgrade Docker Engine from 18.09')
   expect(words).toContain(
-    'tolerates 1 failure, before and after; during the run only 2 of 3 members up, tolerates no failure',
+    'managers, DTR database: during the run only 2 of 3 members up, tolerates no failure',
   )
 })
 
@@ -195,7 +195,7 @@ it('names a new deletion as irreversible, although simulated hosts have nothing 
     playbookOf(deletion('old') + deletion('uploads')),
     playbookOf(deletion('old')),
   )
-  expect(words).toContain('cannot be undone: Tidy uploads, /srv/uploads: removed (step 2 on w1)')
+  expect(words).toContain('cannot be undone: Tidy uploads, /srv/uploads: removed (step 1 on w1)')
   expect(words).not.toContain('Tidy old')
 })
 
@@ -240,6 +240,6 @@ describe('--step', () => {
   })
 
   it.each([0, 49, 1.5, NaN])('refuses %d, and names the range', async step => {
-    await expect(showPlan(example, undefined, { step })).rejects.toThrow('this plan has steps 1 to 48')
+    await expect(showPlan(example, undefined, { step })).rejects.toThrow('this plan shows steps 1 to 47')
   })
 })

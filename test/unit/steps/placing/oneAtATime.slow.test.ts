@@ -153,9 +153,7 @@ describe('custom steps that restart what a group lives on', () => {
   ])('show the dip of the quorum: %j', async action => {
     const { impacts, codes } = await planSteps('swarm-ha', handler(MANAGERS, action))
     expect(codes).toEqual([])
-    expect(impacts).toContain(
-      'tolerates 1 failure, before and after; during the run only 2 of 3 members up, tolerates no failure',
-    )
+    expect(impacts).toContain('swarm managers: during the run only 2 of 3 members up, tolerates no failure')
   })
 
   it.each<[string, readonly string[], object]>([
@@ -249,10 +247,7 @@ describe('custom steps that stop what a group lives on', () => {
 
   it('start each member again before the next one stops', async () => {
     const { plan, setup, codes, impacts } = await planSteps('swarm-ha', [stop(MANAGERS), start(MANAGERS)])
-    expect([codes, impacts]).toEqual([
-      [],
-      expect.stringContaining('tolerates 1 failure, before and after; during'),
-    ])
+    expect([codes, impacts]).toEqual([[], expect.stringContaining('swarm managers: during the run only')])
     const played = await simulateRun(plan, setup, {})
     expect(traceSteps(played, /:(stop|start)$/)).toBe(inTurn(MANAGERS.flatMap(host => [host, host])))
   })
@@ -285,7 +280,7 @@ it.each<[string, readonly object[]]>([
   const { codes, impacts } = await planSteps('swarm-ha', steps)
   expect(codes).toEqual([])
   expect(impacts).not.toMatch(/^interrupts:|during the run/m)
-  expect(impacts).toContain('tolerates 1 failure, before and after')
+  expect(impacts).not.toContain('swarm managers')
 })
 
 it('has no impact for the removal of a package that is not there', async () => {
