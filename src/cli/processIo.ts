@@ -8,9 +8,10 @@ import { loadReadline } from '../adapters/terminal/nodeModules.ts'
 import { choosePager, showInPager } from '../adapters/terminal/pager.ts'
 import { findSandbox } from '../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../adapters/terminal/steadyClock.ts'
+import { fitToStream, getWrapWidth } from '../adapters/terminal/width.ts'
 import { createColours } from '../plan/colours.ts'
 import { escapeControlsExceptColours } from '../views/escapeControls.ts'
-import { plainStyle, type Style } from '../views/layout.ts'
+import type { Style } from '../views/layout.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
 import { enterSandbox } from './sandbox/io.ts'
 import { withSandboxLabel } from './sandbox/label.ts'
@@ -49,7 +50,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
   return {
     out: text => void stdout.write(escapeControlsExceptColours(text)),
     err(text) {
-      const safe = escapeControlsExceptColours(text)
+      const safe = fitToStream(escapeControlsExceptColours(text), stderr)
       if (openPrompt === undefined) stderr.write(safe)
       else writeAbovePrompt(safe, openPrompt, stderr, isDumb)
     },
@@ -116,16 +117,6 @@ export function writeAbovePrompt(
   // that the prompt does not overwrite our output.
   output.write(isDumb ? `\n${lines}` : `${erase}${lines}${'\n'.repeat(rows)}`)
   prompt.prompt(true)
-}
-
-/**
- * Maximum output width. Host names are printed at the right edge, so on a wider screen they would be too far from the title of
- * their step.
- */
-const MAX_COLUMNS = 160
-
-export function getWrapWidth({ isTTY, columns }: Pick<NodeJS.WriteStream, 'isTTY' | 'columns'>): number {
-  return isTTY && columns > 0 ? Math.min(MAX_COLUMNS, Math.max(40, columns)) : plainStyle.columns
 }
 
 function supportsUnicode(env: NodeJS.ProcessEnv): boolean {

@@ -1,4 +1,4 @@
-import { exits, CommandError, DefaultFileMissing } from '../adapters/terminal/exit.ts'
+import { exits, CommandError, DefaultFileMissing, formatCommandError } from '../adapters/terminal/exit.ts'
 import { describeVersion } from '../adapters/terminal/package.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 
@@ -75,15 +75,16 @@ function printVersion(): number {
 }
 
 async function reportFatalError(thrown: unknown, argv: readonly string[]): Promise<number> {
-  const [{ maskKnownSecrets }, { Unreachable }, { escapeForDisplay }] = await Promise.all([
+  const [{ maskKnownSecrets }, { Unreachable }, { escapeForDisplay }, { fitToStream }] = await Promise.all([
     import('../run/redact.ts'),
     import('../hosts/session.ts'),
     import('../plan/visible.ts'),
+    import('../adapters/terminal/width.ts'),
   ])
   const error =
     thrown instanceof Unreachable ? new CommandError('unreachable', thrown.message, thrown.help) : thrown
   const printMasked = (text: string): void =>
-    void process.stderr.write(escapeForDisplay(maskKnownSecrets(text)))
+    void process.stderr.write(fitToStream(escapeForDisplay(maskKnownSecrets(text)), process.stderr))
   if (error instanceof CommandError && argv[0] === 'status' && argv.includes('--check')) {
     const { renderPluginResult } = await import('../views/statusMonitoring.ts')
     const { line, code } = renderPluginResult('cannot tell', maskKnownSecrets(error.message))
@@ -96,7 +97,7 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
       error instanceof DefaultFileMissing
         ? (await import('./unnamedPlaybook.ts')).adviseToNameFile(error, argv, '.')
         : error.help
-    printMasked(`runbook: ${error.message}\n${help === undefined ? '' : `  = help: ${help}\n`}`)
+    printMasked(formatCommandError({ message: error.message, help }))
     return exits[error.exit]
   }
   const { message, stack } = error instanceof Error ? error : { message: String(error), stack: undefined }

@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isSea } from 'node:sea'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exits, CommandError } from '../adapters/terminal/exit.ts'
+import { exits, CommandError, formatCommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { holdWorkerLock, requireNoConnectionPooler, watchWorkers } from './alive.ts'
 import { createChangeWorkflow } from './change.ts'
@@ -63,8 +63,7 @@ export async function runWorker(url: string, branch: string, io: Io): Promise<ne
       ? error
       : new CommandError('unreachable', `the team worker process has to stop: ${(error as Error).message}`),
   )
-  if (failure)
-    io.err(`runbook: ${failure.message}\n${failure.help === undefined ? '' : `  = help: ${failure.help}\n`}`)
+  if (failure) io.err(formatCommandError(failure))
   io.err('this worker process is stopping; another worker will continue its unfinished changes\n')
   await stopAllChildren()
   process.exit(failure ? exits[failure.exit] : exits.ok)

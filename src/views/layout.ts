@@ -49,23 +49,58 @@ export function prefixWithHost(host: string, message: string): string {
   return message.replace(/^host /, '').startsWith(host) ? message : `${host}: ${message}`
 }
 
-/** Matches a space, except within a duration such as '1 h 06 min' or '5m 00s'. */
-const SPACE_OUTSIDE_DURATION = / (?!(?<=\d )(?:h|min|s)\b|(?<=\d ?[hm] )\d\d(?:m|s| min)\b)/
+const COMMAND_ARGUMENT = /--?[\w-]+(?: (?:'[^']*'|[^\s-]\S*))?|'[^']*'|\S*[\dA-Z/=]\S*|\S+\.\w\S*/
 
-/** Wraps at spaces and never splits a word or a duration. The first line keeps its indentation; later lines get `hangingIndent`. */
+/** Pieces of text that must stay on one line, because users paste them or read them as one value. */
+const UNBREAKABLE = [
+  /`[^`]*`/,
+  /(?<!\w)'[^']*'(?!\w)/,
+  /(?<!\w)"[^"]*"(?!\w)/,
+  // YAML in flow style, with its key.
+  /(?:\w+: )?\{(?:[^{}]|\{[^{}]*\})*\}/,
+  // A command or a line of output that fills the rest of the line.
+  /(?:(?<!\S)next:|(?<!\S)\$|^\S* *\|) .*/,
+  /(?<=^|: )(?:systemctl|sudo|cd) .*/,
+  // A command within a sentence.
+  new RegExp(`\\brunbook(?: [a-z-]+){1,3}(?: (?:${COMMAND_ARGUMENT.source}))+`),
+  // A space within a duration such as '1 h 06 min' or '5m 00s'.
+  / (?:(?<=\d )(?=(?:h|min|s)\b)|(?<=\d ?[hm] )(?=\d\d(?:m|s| min)\b))/,
+]
+const UNBREAKABLE_OR_SPACE = new RegExp(`${UNBREAKABLE.map(({ source }) => source).join('|')}|( )`, 'g')
+
+function splitAtBreakableSpaces(text: string): readonly string[] {
+  const spaces = [...text.matchAll(UNBREAKABLE_OR_SPACE)].filter(match => match[1]).map(({ index }) => index)
+  return [-1, ...spaces].map((space, i) => text.slice(space + 1, spaces[i]))
+}
+
+const measureWithoutColours = (text: string): number => text.replaceAll(/\p{Cc}\[[\d;]*m/gu, '').length
+
+/**
+ * Wraps at spaces, but never within a word or an `UNBREAKABLE` piece. A piece that is too long stands alone on its line. The first
+ * line keeps its indentation; later lines get `hangingIndent`.
+ */
 export function wrapText(text: string, width: number, hangingIndent = ''): readonly string[] {
+  if (text.length <= width) return [text]
   const indentation = /^ */.exec(text)?.[0] ?? ''
   const lines: string[] = []
-  const [firstWord = '', ...laterWords] = text.slice(indentation.length).split(SPACE_OUTSIDE_DURATION)
+  const [firstWord = '', ...laterWords] = splitAtBreakableSpaces(text.slice(indentation.length))
   let line = indentation + firstWord
   for (const word of laterWords) {
-    if (line.length + 1 + word.length <= width) line += ` ${word}`
+    if (measureWithoutColours(`${line} ${word}`) <= width) line += ` ${word}`
     else {
       lines.push(line)
       line = hangingIndent + word
     }
   }
   return [...lines, line]
+}
+
+/** Wraps each line of a message. A line continues below its help text, or else indented, after any time of day. */
+export function wrapMessage(text: string, width: number): string {
+  return text.replaceAll(/.+/g, line => {
+    const indent = /^ *= help: /.exec(line)?.[0] ?? `${/^[\d:]* */.exec(line)?.[0] ?? ''}  `
+    return wrapText(line, width, ' '.repeat(indent.length)).join('\n')
+  })
 }
 
 /** Wraps a shell command with backslash continuations. Never breaks inside quotes, so the command remains valid. */

@@ -66,6 +66,11 @@ export class CommandError extends Error {
   }
 }
 
+/** Formats the message with which a command ends. */
+export function formatCommandError({ message, help }: Pick<CommandError, 'message' | 'help'>): string {
+  return `runbook: ${message}\n${help === undefined ? '' : `  = help: ${help}\n`}`
+}
+
 /** The command line names no playbook or drill, and the default `file` does not exist. */
 export class DefaultFileMissing extends CommandError {
   readonly file: string

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { getWrapWidth } from '../../../src/cli/processIo.ts'
+import { getWrapWidth } from '../../../src/adapters/terminal/width.ts'
 
 it.each([
   [{ isTTY: true, columns: 110 }, 110],

@@ -5,6 +5,7 @@ import {
   formatDuration,
   formatMinutes,
   alignColumns,
+  wrapMessage,
   wrapText,
   wrapCommand,
 } from '../../../src/views/layout.ts'
@@ -80,4 +81,30 @@ it('keeps a duration on one line', () => {
     'or 3',
     'hosts',
   ])
+})
+
+it.each([
+  '`runbook apply dtr-ha.yml --prune`',
+  "'absent: {nodes: [d4, d5]}'",
+  '"Move the registry"',
+  'encrypt: { identity: file:backup.agekey }',
+  'runbook lock break site.yml --reason WHY',
+  "runbook resume 20260101-shop --assume 'a b=done'",
+])('keeps %s on one line', piece => {
+  expect(wrapText(`so type ${piece} and the hosts' locks end`, 8)).toEqual([
+    'so type',
+    piece,
+    'and the',
+    "hosts'",
+    'locks',
+    'end',
+  ])
+})
+
+it('wraps a message below its help, and leaves commands and output whole', () => {
+  const whole = 'next: runbook recover lb-loss site.yml\nm1 | what a host has printed\n'
+  expect(wrapMessage(`runbook: the plan was refused\n  = help: start it again later\n`, 22)).toBe(
+    'runbook: the plan was\n  refused\n  = help: start it\n          again later\n',
+  )
+  expect(wrapMessage(whole, 22)).toBe(whole)
 })
