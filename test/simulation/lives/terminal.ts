@@ -1,7 +1,7 @@
 import { parseCommandLine, runInvocation } from '../../../src/cli/parser.ts'
 import type { Repair } from '../../../src/diagnosis/remedies.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
-import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
+import { exits, CommandError, formatCommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import type { PlanReport } from '../../../src/views/planReport.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
@@ -156,7 +156,7 @@ export class Terminal {
       const quit =
         error instanceof Unreachable ? new CommandError('unreachable', error.message, error.help) : error
       if (!(quit instanceof CommandError)) throw quit
-      refusal = `runbook: ${quit.message}\n  = help: ${quit.help ?? ''}\n`
+      refusal = formatCommandError(quit)
       return exits[quit.exit]
     })
     controller.cleanUpAfterDeath()
