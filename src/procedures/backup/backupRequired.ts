@@ -32,7 +32,7 @@ export function describeNewestBackup(
   topology: Topology,
   facts: Facts,
 ): { readonly is?: BackupFreshness['is']; readonly freshBackup?: string; readonly summary: string } {
-  if (topology.backup === undefined) return { summary: 'the playbook has no `backup:`' }
+  if (topology.backup === undefined) return { summary: 'the playbook has no `backup:` section' }
   const freshness = rateNewestBackup(topology, facts)
   const hostRole = getClusterSpec(topology) ? 'manager' : 'member'
   return {
@@ -56,10 +56,18 @@ function describeBackupAge(freshness: BackupFreshness, maxAgeSeconds: number, ho
     case 'none':
       return freshness.restored === undefined
         ? `the ${hostRole}s have no record of a backup`
-        : `none was made since set ${freshness.restored} was restored`
+        : `no backup was made since backup ${freshness.restored} was restored`
     case 'unknown':
       return `the backup records could not be read on any ${hostRole}`
   }
+}
+
+/** Says what to write and to type for a backup that an irreversible step can rely on. */
+export function describeHowToBackUp({ backup, dtr, registry }: Topology): string {
+  const command = '`runbook backup create FILE`'
+  if (backup) return `run ${command}`
+  const images = (dtr ?? registry) ? ', `images: {copy: true}`' : ''
+  return `add a \`backup:\` section with \`to: {directory: backups}\`${images} and \`encrypt: {identity: file:backup.agekey}\`; run \`runbook new key\` and ${command}`
 }
 
 /** Turns a "backup required" error into a note if a recent backup exists. Otherwise adds advice on how to create one. */
@@ -83,7 +91,7 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
   return {
     ...finding,
     message: `${finding.message}; ${summary}`,
-    help: `run \`runbook backup create FILE\`, then repeat this command${help === undefined ? '' : `; or: ${help}`}`,
+    help: `${describeHowToBackUp(topology)}, then repeat this command${help === undefined ? '' : `; or: ${help}`}`,
   }
 }
 
@@ -163,10 +171,10 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
     code: 'RB0869',
     severity: 'error',
     path: ['backup'],
-    message: `${first.id}${more} cannot be undone`,
+    message: `the step "${first.title}" (${first.id})${more} cannot be undone${topology.backup ? '' : ', and the playbook has no `backup:` section'}`,
     help:
       topology.backup === undefined
-        ? 'make and verify a backup, then accept RB0869 with its location as the reason; or add a `backup:` section and let runbook make one'
+        ? `${describeHowToBackUp(topology)}, then repeat this command. If you have a backup of your own, accept RB0869 with its location as the reason`
         : 'accept RB0869 with the reason why no backup is needed',
   }
   const adjusted = adjustFindingToBackupState(finding, topology, facts)

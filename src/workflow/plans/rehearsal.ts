@@ -18,6 +18,7 @@ import { simulators } from '../../procedures/catalog/simulators.ts'
 import { createRedact } from '../../run/redact.ts'
 import { openSessions, type Runtime } from '../../run/runtime.ts'
 import { replaceDisk } from '../../simulated/faults/damage.ts'
+import { getSimulatedDtr } from '../../simulated/state/dtr.ts'
 import { generateRandomFaultPairs, simulateFaultCases } from '../../simulator/cases.ts'
 import { createVirtualClock } from '../../simulator/clock.ts'
 import { connectSimulator } from '../../simulator/connect.ts'
@@ -82,6 +83,8 @@ export async function createSimulatedHosts(
   if (mayStacksRelyOnHandMadeNodeLabels) simulation.shared['hasUnknownLabels'] = true
   const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
   const applied = await applyEarlierPlaybook(earlierPlaybook, plan, simulation)
+  // A registry in use has images, so a preview of their move must not be that of an empty registry.
+  if (playbook.topology.dtr?.moveImages) getSimulatedDtr(applied.simulation)?.repositories.push('admin/app')
   for (const { name, address } of Object.values(playbook.topology.hosts)) {
     const before = earlierPlaybook.topology.hosts[name]?.address ?? address
     if (!isIpAddress(before) || !isIpAddress(address) || isSameIp(before, address)) continue

@@ -61,6 +61,8 @@ export interface DtrChanges {
   readonly migrationOrder: 'first' | 'last' | undefined
   /** The new storage, if the plan copies the images there before the switch. */
   readonly movesImagesTo: DirectStorage | undefined
+  /** True if the playbook asks to move the images, and DTR reports no repository. The switch then needs no copy and no backup. */
+  readonly switchesEmptyRegistry: boolean
   /**
    * Ids of the DTR replicas that cannot reach the object store. runbook fixes them by setting DTR's storage again.
    * That could erase image tags, so this list is filled only while DTR holds no images.
@@ -150,7 +152,9 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
       return isUnchanged ? [] : [{ id, httpPort, httpsPort }]
     }),
     migrationOrder: migratesStorage ? migrationOrder : undefined,
-    movesImagesTo: movesImages ? toDirectlyAccessibleStorage(topology.storage) : undefined,
+    movesImagesTo:
+      movesImages && !settings?.empty ? toDirectlyAccessibleStorage(topology.storage) : undefined,
+    switchesEmptyRegistry: movesImages && settings?.empty === true,
     idsCutOffFromStorage:
       isObjectStore(topology.storage) && settings?.empty
         ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
@@ -180,7 +184,7 @@ export function findMoveObstacle(
   if (storage.kind === 'local') return 'DTR cannot switch back to local disk storage'
   if (!canMigrateStorage(version, storage))
     return `DTR ${version} erases every tag when its storage is switched; upgrade to ${minVersionKeepingTags(storage)} or later first`
-  if (settings?.empty) return 'the registry has no repository'
+  if (settings?.empty) return undefined
   if (oldKind === 'local' && members.length > 1) return 'each replica has images on its own disk'
   const target = toDirectlyAccessibleStorage(storage)
   if (['local', 'path', 'nfs'].includes(oldKind)) return explainWhyStorageCannotBeCopied('folder', target)

@@ -29,7 +29,8 @@ export function checkMembership(observed: ObservedDtr): readonly Finding[] {
     ...checkLostMajority(observed),
     ...checkUnknownMembers(observed),
     ...checkPortChangeDuringUpgrade(observed.changes),
-    ...checkUnlistedReplicas(observed),
+    ...checkUnlistedMembers(observed),
+    ...checkUnlistedLeftovers(observed),
     ...checkDatabaseMatchesHosts(observed),
     ...checkShrinkToOneReplica(observed),
     ...checkDatabaseNotices(observed),
@@ -115,18 +116,29 @@ function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): 
   return [createFinding('RB0894', path, message, help)]
 }
 
-function checkUnlistedReplicas({ ucp, dtr, changes }: ObservedDtr): readonly Finding[] {
+/** One error covers all replicas, so that its help has a single `absent:` key to paste. */
+function checkUnlistedMembers({ ucp, changes }: ObservedDtr): readonly Finding[] {
+  const unlisted = changes.unlistedReplicas.filter(({ id }) => hasId(changes.membership.members, id))
+  if (unlisted.length === 0) return []
+  const nodes = unlisted
+    .flatMap(({ host }) => host ?? [])
+    .filter(host => ![...ucp.managers, ...ucp.workers].includes(host))
+    .sort()
+  const ids = unlisted.filter(({ host = '' }) => !nodes.includes(host)).map(({ id }) => `"${id}"`)
+  const absent = Object.entries({ nodes, replicas: ids })
+    .filter(([, names]) => names.length > 0)
+    .map(([key, names]) => `${key}: [${names.join(', ')}]`)
+  const places = unlisted.map(({ id, host }) => `${host ?? 'an unknown host'} (id ${id})`).sort()
+  const [replicas, them] = unlisted.length === 1 ? ['a replica', 'it'] : ['replicas', 'them']
+  const message = `DTR has ${replicas} on ${places.join(', ')}, but the playbook does not list ${them}`
+  const help = `to remove ${them} for good, add --prune to this command, or write \`absent: {${absent.join(', ')}}\`. To keep ${them}, list ${them} under \`dtr.replicas\` with host and id`
+  return [createFinding('RB0855', path, message, help)]
+}
+
+function checkUnlistedLeftovers({ dtr, changes }: ObservedDtr): readonly Finding[] {
   return changes.unlistedReplicas.flatMap(({ id, host }) => {
+    if (hasId(changes.membership.members, id)) return []
     const onHost = host === undefined ? '' : ` on ${host}`
-    if (hasId(changes.membership.members, id)) {
-      const message = `the registry has a member ${id}${onHost} that is not in the playbook`
-      const isNodeUnwanted = host !== undefined && ![...ucp.managers, ...ucp.workers].includes(host)
-      const removal = isNodeUnwanted
-        ? `to remove it and its node, write 'absent: {nodes: [${host}]}'`
-        : `to remove it, list it under 'absent: {replicas: ["${id}"]}'`
-      const help = `to keep the replica, add its id and host to the playbook; ${removal} or use --prune`
-      return [createFinding('RB0855', path, message, help)]
-    }
     if (dtr.replicas.some(replica => replica.host === host)) return []
     const message = `found leftovers of replica ${id}${onHost}, which is not a member of the registry`
     const help = `name it under 'absent: {replicas: ["${id}"]}' or use --prune to delete its containers and volumes`

@@ -20,7 +20,7 @@ import {
 import { dtrSettingsQuery } from '../../../products/dtr/queries.ts'
 import { switchStorageScript } from '../../../products/dtr/scripts.ts'
 import type { StorageSettings } from '../../../products/dtr/settings.ts'
-import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
+import { buildStorageLocationSettings, describeStorage } from '../../../products/dtr/storageLocation.ts'
 import { parseNfsUrl } from '../../../products/storage/target.ts'
 import { planStorageMove } from '../storage/move.ts'
 import { canMigrateStorage } from './changes.ts'
@@ -105,7 +105,8 @@ function buildMigrateStorageStep(
   const { contactReplica, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
-  const query = moved ? undefined : queryStorageCopyComparison(target, contactReplica)
+  const isEmpty = context.changes.switchesEmptyRegistry
+  const query = moved || isEmpty ? undefined : queryStorageCopyComparison(target, contactReplica)
   const copyQuery =
     query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
@@ -118,6 +119,11 @@ function buildMigrateStorageStep(
         buildRollingReconfigureOps(context, command),
       )
   const { leaves, ...defaults } = reconfigureStepDefaults(context, needs)
+  const copyNote =
+    (moved ?? copyQuery)
+      ? 'first checks that every file is there'
+      : 'the playbook says that the files were copied'
+  const stillEmpty = isEmpty ? [{ ...dtrSettingsQuery(context, contactReplica), is: { empty: true } }] : []
   return {
     ...defaults,
     // `leaves` tells the planner that `reconfigure` resets the UCP address that DTR uses for logins.
@@ -125,8 +131,13 @@ function buildMigrateStorageStep(
     ...(leaves && !objectStoreOp && { leaves }),
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
-    title: `Move the registry to ${target.kind} storage and keep its tags (${(moved ?? copyQuery) ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
-    requires: [...defaults.requires, ...(moved ?? (copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : []))],
+    title: `Move the registry to ${describeStorage(buildStorageLocationSettings(target))}`,
+    notes: [isEmpty ? 'the registry has no images, so nothing is copied' : `keeps the tags; ${copyNote}`],
+    requires: [
+      ...defaults.requires,
+      ...stillEmpty,
+      ...(moved ?? (copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : [])),
+    ],
     run: [
       ...(compareAll
         ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]
@@ -144,7 +155,7 @@ function buildMigrateStorageStep(
       },
       imagesIntact,
     ],
-    risk: 'irreversible',
+    risk: isEmpty ? 'interrupts' : 'irreversible',
   }
 }
 

@@ -1,3 +1,4 @@
+import { isAccepted } from '../../../compile/accept.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
@@ -25,6 +26,7 @@ import {
 } from '../../../products/dtr/storageLocation.ts'
 import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
 import { type DirectStorage, parseNfsUrl } from '../../../products/storage/target.ts'
+import { describeHowToBackUp, describeNewestBackup } from '../../backup/backupRequired.ts'
 import { checkStorageMove } from '../storage/move.ts'
 import {
   type DtrChanges,
@@ -62,12 +64,13 @@ export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] 
       ...checkReadOnlyMode(settings, contactReplica.host),
     ]
   if (changes.movesImagesTo) return checkImageMove(observed, changes.movesImagesTo, facts)
-  const obstacle = findMoveObstacle(observed, changes.membership, settings)
-  const advice =
-    obstacle === undefined
-      ? "write 'moveImages: true' under 'dtr', and apply brings the images along"
-      : `'dtr.moveImages' cannot bring the images along: ${obstacle}`
-  const mismatch = reportOtherStorage(settings.storage, target, contactReplica.host, `${advice}. Or `)
+  if (changes.switchesEmptyRegistry) return []
+  const mismatch = reportOtherStorage(
+    settings.storage,
+    target,
+    contactReplica.host,
+    adviseOnMove(observed, settings),
+  )
   if (!isImageCopyConfirmed(topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
     return [mismatch, ...checkMigrationReadiness(observed, settings, facts)]
@@ -90,17 +93,33 @@ export function checkSwitchKeepsTags(
   return [createFinding('RB0887', path, message, help, host)]
 }
 
+const COPY_BY_HAND = `make the registry read-only, copy the image files, and accept ${STORAGE_DIFFERS} with the place and time of the copy`
+
+/** Names everything that the switch needs, including the backup, so that the next plan is not refused for another reason. */
+function adviseOnMove(observed: ObservedDtr, settings: SettingsAnswer): string {
+  const { topology, changes, facts } = observed
+  const obstacle = findMoveObstacle(observed, changes.membership, settings)
+  const move =
+    obstacle === undefined
+      ? 'to move the images, write `moveImages: true` under `dtr`'
+      : `\`dtr.moveImages\` cannot move the images: ${obstacle}. To move them by hand, ${COPY_BY_HAND}`
+  const hasNothingToLose = obstacle === undefined && settings?.empty
+  const hasBackup = isAccepted(topology, 'RB0869') || describeNewestBackup(topology, facts).is === 'fresh'
+  if (hasNothingToLose || hasBackup) return move
+  return `${move}. The switch cannot be undone, so it also needs a backup: ${describeHowToBackUp(topology)}`
+}
+
 function reportOtherStorage(
   current: StorageSettings,
   target: StorageSpec,
   host: string,
-  firstAdvice = '',
+  advice = `to move the images, ${COPY_BY_HAND}`,
 ): Finding {
   return createFinding(
     STORAGE_DIFFERS,
     path,
-    `the registry keeps its images in ${describeStorage(current)}, the playbook says ${describeStorage(buildStorageLocationSettings(target))}`,
-    `${firstAdvice}set the current storage in the playbook; or make the registry read-only, copy the image files, and accept this finding with the place and time of the copy: the switch then keeps the tags`,
+    `the registry keeps its images in ${describeStorage(current)}, but the playbook has ${describeStorage(buildStorageLocationSettings(target))}`,
+    `${advice}. To keep the current storage, write it into the playbook again`,
     host,
   )
 }

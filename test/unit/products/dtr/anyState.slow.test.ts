@@ -65,7 +65,7 @@ const will = async (topology: Topology, simulation: Simulation) => {
 describe('members that left the playbook', () => {
   it('stay, and are named, without --prune', async () => {
     const { steps, codes } = await will(playbook(['d1', 'd2', 'd3']), five)
-    expect(codes).toEqual(['RB0855', 'RB0855'])
+    expect(codes).toEqual(['RB0855'])
     expect(steps.filter(step => step.kind === 'dtr.remove')).toEqual([])
   })
 

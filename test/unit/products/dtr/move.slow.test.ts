@@ -79,7 +79,7 @@ async function move(topology: Topology, from: Simulation): Promise<Simulation> {
 describe("a move of DTR's images", () => {
   it('is named by the refusal, which stays for a playbook that does not ask for it', async () => {
     expect(await listRefusals(withoutWaitingChanges(moveTo(bucket), new Map()), three)).toEqual([
-      expect.stringMatching(/^RB0858 write 'moveImages: true' under 'dtr'/),
+      expect.stringMatching(/^RB0858 to move the images, write `moveImages: true` under `dtr`/),
     ])
   })
 
