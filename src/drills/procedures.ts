@@ -18,7 +18,8 @@ import type { Runtime } from '../run/runtime.ts'
 import { connectRuntime } from '../workflow/observe/connect.ts'
 import { checkPlaybook, loadPlaybookWithValues, type ValidPlaybook } from '../workflow/observe/load.ts'
 import { planForEmptyHosts } from '../workflow/observe/observation.ts'
-import { requireNoUnmaskedSecrets } from '../workflow/apply/planGuards.ts'
+import { checkSecretsCanBeMasked } from '../workflow/apply/planGuards.ts'
+import { requireNoErrorFindings } from '../workflow/observe/readHosts.ts'
 
 /** The user's recovery playbooks, keyed by the id of the drill phase that runs each playbook. */
 export type Procedures = ReadonlyMap<string, ValidPlaybook>
@@ -136,7 +137,7 @@ export async function openLocalSources(
       env: io.env,
       folder,
     })
-    requireNoUnmaskedSecrets(plan.steps, topology)
+    requireNoErrorFindings({ findings: checkSecretsCanBeMasked(plan.steps, topology) })
     for (const password of plan.steps.flatMap(listUrlPasswords)) noteResolvedSecret(password)
     const { file, stream } = connectRuntime({ ...topology, folder, products, secret, may: 'look', io })
     sources.set(phase, { secret, file, ...(stream && { stream }) })

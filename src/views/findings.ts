@@ -12,13 +12,14 @@ export interface FindingEntry extends Pick<StoredFinding, 'code' | 'severity' | 
 
 /** @param withInherited true to include the warnings that the previous version of the playbook also had */
 export function listFindings(
-  { findings, unseen }: PlanReport,
+  { findings, unseen, isRefusalNext }: Pick<PlanReport, 'findings' | 'unseen' | 'isRefusalNext'>,
   withInherited: boolean,
 ): readonly FindingEntry[] {
   const shown = unseen
     ? findings.filter(({ finding }) => finding.severity === 'error' || finding.code === unseen.code)
     : findings.filter(placed => withInherited || !isPreexistingNonError(placed))
-  return groupBy(shown, ({ finding: { code, severity, message, help, host } }) => {
+  const listed = isRefusalNext ? shown.filter(({ finding }) => finding.severity !== 'error') : shown
+  return groupBy(listed, ({ finding: { code, severity, message, help, host } }) => {
     const text = `${message}\n${help ?? ''}`
     return `${code} ${severity} ${host === undefined ? text : text.replaceAll(host, '\0')}`
   })
@@ -34,6 +35,20 @@ export function listFindings(
       return { ...first.finding, where: otherPlaces === '' ? place : `${place}; the same for ${otherPlaces}` }
     })
     .sort(compareSeverity)
+}
+
+export const hasErrors = ({ findings }: Pick<PlanReport, 'findings'>): boolean =>
+  findings.some(({ finding }) => finding.severity === 'error')
+
+/**
+ * Prepares a plan that is printed right before the command checks it. If the plan has errors, the refusal lists them, so the plan
+ * does not.
+ * @param keepsWarnings false to leave out the warnings and notes of a refused plan too; the next plan shows those that remain
+ */
+export function leaveErrorsToRefusal(report: PlanReport, keepsWarnings: boolean): PlanReport {
+  if (!hasErrors(report)) return report
+  const findings = report.findings.filter(({ finding }) => keepsWarnings || finding.severity === 'error')
+  return { ...report, findings, isRefusalNext: true }
 }
 
 /** If more warnings or notes than this have the same code, the list shows the first few and a count of the remainder. */

@@ -38,6 +38,8 @@ export interface PlanReport {
   readonly present?: CurrentFiles
   readonly forecasts: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
+  /** Set if the command's refusal is printed after the plan. The plan's text then leaves out the errors. */
+  readonly isRefusalNext?: true
   /**
    * Set to a warning if the plan is unreliable because the cluster's state could not be queried. Human-readable output then shows
    * this warning instead of the steps.

@@ -91,8 +91,6 @@ export function renderPlanHeader(rawReport: PlanReport, style: Style = plainStyl
 export function renderStageHeader(rawReport: PlanReport, style: Style, isUnagreed: boolean): string {
   const report = escapeReportForDisplay(rawReport)
   const findings = foldFindings(listFindings(report, false))
-  const errors = findings.filter(({ severity }) => severity === 'error')
-  if (errors.length > 0) return `${renderFindings(errors, style).join('\n')}\n`
   const impacts = listPlanImpacts(report, { folds: true }).filter(({ severity, label }) =>
     isUnagreed ? label === 'deletes' : severity !== 'note',
   )

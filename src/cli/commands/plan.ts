@@ -34,7 +34,7 @@ import { loadPlaybookToApply, type ValidPlaybook } from '../../workflow/observe/
 import { applyMayFailFlag } from '../../workflow/observe/mayFail.ts'
 import { addPlaybookFindings } from '../../workflow/observe/playbookFindings.ts'
 import { addSafetyFindings } from '../../workflow/observe/quorumGuard.ts'
-import { requireNoErrorFindings } from '../../workflow/observe/readHosts.ts'
+import { requireNoErrorFindings, requireNoErrors } from '../../workflow/observe/readHosts.ts'
 import { compilePlanOffline, type Observation } from '../../workflow/observe/observation.ts'
 import { type PlanScopeFlags, mergeSelectionFlags, pickScopeFlags } from './nextFlags.ts'
 import { planAgainstHosts } from '../../workflow/apply/livePlan.ts'
@@ -85,7 +85,7 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
   const renderOptions = { ...args, folds: true, ...(args.out !== undefined && { savedFileName: args.out }) }
   const isForOperator = io.isScreen && args.format === 'text'
   const shown = isForOperator && showFiles ? { ...saved, present: showFiles('operator') } : saved
-  show(await renderPlan(shown, args.format, io.outStyle, renderOptions))
+  show(await renderPlan(shown, args.format, io.outStyle, { ...renderOptions, refusesErrors: true }))
   if (args.out !== undefined && !args.out.endsWith('.json'))
     io.err(
       `${args.out} is the saved plan, which is always JSON; \`runbook show PLAN --format html -o page.html\` writes a file in another format\n`,
@@ -97,7 +97,7 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
     )
   if (args.format === 'text' && !report.unseen)
     io.err(describeDeclaredSupportEnds(playbook.topology, io.clock.now()))
-  requireNoErrorFindings(observation)
+  requireNoErrors(report)
   if (saved.rehearsed !== undefined && !isRehearsalClean(saved.rehearsed))
     throw new CommandError(
       'refused',

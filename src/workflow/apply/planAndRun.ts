@@ -9,7 +9,8 @@ import { means } from '../../findings/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import { serializeSavedPlan } from '../../plan/saved.ts'
 import { getHostOfId } from '../../plan/stepId.ts'
-import { collapseNotesAndKnownWarnings } from '../../views/findings.ts'
+import { collapseNotesAndKnownWarnings, hasErrors, leaveErrorsToRefusal } from '../../views/findings.ts'
+import type { PlanReport } from '../../views/planReport.ts'
 import { renderStageHeader } from '../../views/text.ts'
 import { getPlanReport, renderPlan, savePlanOrSnapshot } from '../plans/planFile.ts'
 import { renderPlanBeforeRun } from '../runs/display.ts'
@@ -143,19 +144,22 @@ async function buildPlanAndReport(
 async function printAndSavePlan({ request, args, hosts, saved, report, io }: PlannedRun): Promise<void> {
   const show = choosePlanStream(args, io)
   if (request.introduce) show(request.introduce(report, hosts.observation))
+  const isDetailed = args.commands === true || args.verbose === true
+  const prepare = (shown: PlanReport): PlanReport => leaveErrorsToRefusal(shown, args.dryRun || isDetailed)
   if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outStyle))
-  else if (args.stage && !args.commands && !args.verbose) {
+  else if (args.stage && !isDetailed) {
     const markedReport = collapseNotesAndKnownWarnings(report, args.stage.knownCodes)
     const style = args.output === 'json' ? io.errStyle : io.outStyle
     const findings = markedReport.findings.filter(({ finding }) => !means(finding, 'hostsLeftOut'))
-    if (args.dryRun) show(renderPlanBeforeRun(markedReport, args, io))
-    else show(renderStageHeader({ ...markedReport, findings }, style, args.stage.isUnagreed === true))
+    if (args.dryRun) show(renderPlanBeforeRun(prepare(markedReport), args, io))
+    else if (!hasErrors(report))
+      show(renderStageHeader({ ...markedReport, findings }, style, args.stage.isUnagreed === true))
   } else {
     const shown = new Set(args.shownBefore?.findings.map(({ finding }) => finding.message))
     const findings = report.findings.filter(({ finding }) => !shown.has(finding.message))
     // The run's log renders this report too, and shares its outline if it is the same object.
     const unshown = shown.size === 0 ? report : { ...report, findings }
-    show(renderPlanBeforeRun(unshown, { ...args, brief: request.brief === true }, io))
+    show(renderPlanBeforeRun(prepare(unshown), { ...args, brief: request.brief === true }, io))
   }
   io.simulation?.onPlan(report)
   args.onPlan?.(report)

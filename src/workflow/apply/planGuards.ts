@@ -10,13 +10,14 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
-import { createFinding } from '../../findings/finding.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { SOPS_REFERENCE } from '../../plan/sopsFile.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
+import { hasErrors } from '../../views/findings.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import {
@@ -27,7 +28,7 @@ import {
   requireUnlocked,
 } from '../runs/lock.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
-import { requireNoErrorFindings, guardPlan } from '../observe/readHosts.ts'
+import { requireNoErrorFindings, requireNoErrors, guardPlan } from '../observe/readHosts.ts'
 
 import { choosePlanStream, type PlannedRun } from './planRequest.ts'
 import type { Observation } from '../observe/observation.ts'
@@ -44,11 +45,6 @@ export async function requireValidPlan(planned: PlannedRun): Promise<void> {
   await requirePlanWithoutErrors(planned)
   request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
   if (!args.dryRun) requireEncryptedVariables(planned)
-  requireNoUnmaskedSecrets(listPendingSteps(planned.report), request.playbook.topology)
-  // Refuse to write a backup into a CI job's checkout, which is deleted when the job ends. `runbook repair` is exempt, since it
-  // needs its backup only until the repair ends.
-  if (!args.stage && makesBackup(planned))
-    requireNoErrorFindings({ findings: checkStoreOutlastsJob(request.playbook, io) })
   await requireReadableBackups(planned)
 }
 
@@ -62,7 +58,7 @@ function requireEncryptedVariables({ hosts, report }: PlannedRun): void {
     if (SOPS_REFERENCE.test(reference)) hosts.runtime.secret(reference)
 }
 
-export function requireNoUnmaskedSecrets(steps: readonly Step[], topology: Topology): void {
+export function checkSecretsCanBeMasked(steps: readonly Step[], topology: Topology): readonly Finding[] {
   const findings = listUnmaskedSecrets(steps).map(reference => {
     const message = `the secret ${reference} has fewer than four characters, so it cannot be masked`
     return createFinding(
@@ -72,7 +68,7 @@ export function requireNoUnmaskedSecrets(steps: readonly Step[], topology: Topol
       'choose a longer one, or make it a variable if it is no secret',
     )
   })
-  requireNoErrorFindings({ findings: downgradeAcceptedFindings(topology, findings) })
+  return downgradeAcceptedFindings(topology, findings)
 }
 
 /**
@@ -131,14 +127,18 @@ function requireUnlockKeyIfNeeded({ request, hosts, report }: PlannedRun): void 
     readSecretOrThrow(reference)
 }
 
+/** Reports the plan's errors together with those that only a run has, so that one refusal lists them all. */
 async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
-  try {
-    requireNoErrorFindings(planned.hosts.observation)
-  } catch (planError) {
-    // If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors.
-    if (!planned.args.dryRun) await requirePlanHostsUnlocked(planned)
-    throw planError
-  }
+  const { request, report, args, io } = planned
+  // If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors.
+  if (hasErrors(report) && !args.dryRun) await requirePlanHostsUnlocked(planned)
+  const errorsOfRun = [
+    ...checkSecretsCanBeMasked(listPendingSteps(report), request.playbook.topology),
+    // A CI job's checkout is deleted when the job ends. `runbook repair` may write a backup there, since it needs its backup only
+    // until the repair ends.
+    ...(!args.stage && makesBackup(planned) ? checkStoreOutlastsJob(request.playbook, io) : []),
+  ]
+  requireNoErrors({ ...report, findings: [...report.findings, ...errorsOfRun.map(finding => ({ finding }))] })
 }
 
 function requirePlanHostsUnlocked(planned: PlannedRun): Promise<void> {

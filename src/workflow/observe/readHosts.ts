@@ -20,6 +20,8 @@ import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
+import { hasErrors } from '../../views/findings.ts'
+import { describeRefusal, type RefusedPlan } from '../../views/refusal.ts'
 import { checkRecord, getRecordOfLastApplyByHost } from './checkRecord.ts'
 import { connectRuntime, indexFactDefinitions, type RuntimeOptions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
@@ -339,26 +341,12 @@ function formatConnectionFailures(failures: readonly (readonly [string, Unreacha
   return lines.join('\n')
 }
 
-const MAX_REPEATED_FINDINGS = 10
+/** Throws if any finding is an error. */
+export function requireNoErrorFindings({ findings }: Pick<Observation, 'findings'>): void {
+  requireNoErrors({ findings: findings.map(finding => ({ finding })) })
+}
 
-/** Throws if any finding is an error. The message repeats the errors, because the plan may have scrolled off the screen. */
-export function requireNoErrorFindings(observed: Pick<Observation, 'findings'>): void {
-  const errors = observed.findings.filter(finding => finding.severity === 'error')
-  if (errors.length === 0) return
-  const codes = [...new Set(errors.map(finding => finding.code))]
-  const headline =
-    errors.length === 1 ? 'a safety rule refused it' : `${errors.length} safety rules refused it`
-  const lines = [`${headline}: ${codes.join(', ')}`]
-  for (const { message, host, help } of errors.slice(0, MAX_REPEATED_FINDINGS)) {
-    const place = host === undefined ? '' : ` (${host})`
-    lines.push(`  ${sanitizeOutput(message)}${place}`)
-    if (help !== undefined) lines.push(`    = help: ${sanitizeOutput(help)}`)
-  }
-  const omittedCount = errors.length - MAX_REPEATED_FINDINGS
-  if (omittedCount > 0) lines.push(`  and ${omittedCount} more, among the findings of the plan`)
-  throw new CommandError(
-    'refused',
-    lines.join('\n'),
-    `this plan was not run; \`runbook explain ${codes[0] ?? ''}\` explains why`,
-  )
+/** Throws if a plan has errors. The message is the only place that shows them: see `leaveErrorsToRefusal`. */
+export function requireNoErrors(report: RefusedPlan): void {
+  if (hasErrors(report)) throw new CommandError('refused', ...describeRefusal(report))
 }

@@ -23,7 +23,7 @@ import { buildClusterOverview } from '../../procedures/catalog/clusterOverview.t
 import { stepDescriber } from '../../procedures/catalog/describeStep.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { escapeControlsExceptColours } from '../../views/escapeControls.ts'
-import { markPreexistingFindings } from '../../views/findings.ts'
+import { leaveErrorsToRefusal, markPreexistingFindings } from '../../views/findings.ts'
 import { renderPlanJson } from '../../views/json.ts'
 import { type Style, plainStyle } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -116,20 +116,22 @@ export interface PlanDetailFlags {
 
 interface RenderOptions extends PlanDetailFlags, Pick<TextOptions, 'folds'> {
   readonly savedFileName?: string
+  /** True if the command goes on to refuse a plan that has errors. */
+  readonly refusesErrors?: boolean
 }
 
 export async function renderPlan(
   saved: SavedPlan,
   format: PlanFormat,
   style: Style,
-  { commands = false, verbose, folds, step, savedFileName }: RenderOptions = {},
+  { commands = false, verbose, folds, step, savedFileName, refusesErrors }: RenderOptions = {},
 ): Promise<string> {
   const report = getPlanReport(saved)
   if (step !== undefined) return renderStepText(report, requireStepNumber(report, step, format), style)
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
   switch (format) {
     case 'text':
-      return renderPlanText(report, style, {
+      return renderPlanText(refusesErrors ? leaveErrorsToRefusal(report, true) : report, style, {
         commands,
         folds: folds === true && !commands && !verbose,
         hint: 'To see commands, add --step N for one step or --commands for all.',

@@ -5,7 +5,6 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { monotonicMs } from '../../run/runtime.ts'
 import { AnswerMemory } from '../../run/answerMemory.ts'
-import type { PlanReport } from '../../views/planReport.ts'
 import {
   renderBriefStages,
   renderRepairEnd,
@@ -337,16 +336,11 @@ async function announceAndRunStage(
   if (asksAboutLoss) show(renderVerdictBeforeLoss(status.report, io.outStyle))
   show(renderStageHeading(attemptedStages.size, stage, io.outStyle))
   const { plan: _, out: __, ...withoutSavedPlan } = typed
-  let hasShownErrors = false
-  const onPlan = ({ findings }: PlanReport): void => {
-    hasShownErrors = findings.some(({ finding }) => finding.severity === 'error')
-  }
   // If a stage stops, tell the user to run `runbook repair` again instead of `runbook resume`.
   // Only a new diagnosis can tell whether the stage's remaining steps are still right.
   const nesting = { insteadOfResume: formatSameRepairCommand(typed), isStage: true, isBrief } as const
   const args: RepairArgs = {
     ...(isFirst ? typed : withoutSavedPlan),
-    onPlan,
     nesting,
     onClosed: run => progress.closedRuns.push(run),
   }
@@ -359,7 +353,7 @@ async function announceAndRunStage(
     }
     const isRecoverable = error instanceof CommandError && RECOVERABLE_EXITS.includes(exits[error.exit])
     if (!isRecoverable || args.dryRun || args.plan !== undefined) throw error
-    io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
+    io.err(`The stage has stopped: ${error.message}\n`)
     return exits[error.exit]
   })
   onEnd?.(code ?? exits.unanswered)

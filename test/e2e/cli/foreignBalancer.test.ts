@@ -13,7 +13,7 @@ it.each([
   const files = site.simulation.hosts['lb1']?.files ?? {}
   files[path] = { content: '# of the shop\n', mode: '0644' }
   const refused = await site.type('runbook apply registry-ha.yml --yes')
-  expect([refused.code, refused.text]).toEqual([12, expect.stringContaining(`refused it: ${code}`)])
+  expect([refused.code, refused.text]).toEqual([12, expect.stringContaining(`refused the plan: ${code}`)])
   expect(files[path].content).toBe('# of the shop\n')
   const [entry = ''] = /accept: \[.*?\]/.exec(refused.text) ?? []
   rewritePlaybook(site, text => `${text}${entry.replace('WHY', 'the shop has moved')}\n`)

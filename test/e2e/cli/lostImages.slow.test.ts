@@ -172,7 +172,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     await succeed(site, 'runbook backup create minimal.yml --yes')
     site.reinstall(['m1', 'd1'])
     expect((await site.type('runbook apply minimal.yml --yes')).text).toContain(
-      'a safety rule refused it: RB1120',
+      'a safety rule refused the plan: RB1120',
     )
   })
 })
@@ -244,7 +244,7 @@ backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey },
     put(site, BUCKET, { 'team/new:1': digestOf('new') })
     site.reinstall(['r1', 'r2'])
     const restore = await site.type('runbook restore own.yml')
-    expect(restore.text).toContain('a safety rule refused it: RB0536')
+    expect(restore.text).toContain('a safety rule refused the plan: RB0536')
     expect(listTags(site, BUCKET)).toContain('team/new:1')
   })
 

@@ -44,7 +44,7 @@ it.each([
   const site = await operate('pair', playbook)
   onTestFinished(site.close)
   const { code, text } = await site.type(APPLY)
-  expect([code, text]).toEqual([12, expect.stringMatching(`refused it: RB0408 .*${product} \\d`)])
+  expect([code, text]).toEqual([12, expect.stringMatching(`refused the plan: RB0408 .*${product} \\d`)])
   expect(getEngineVersion(site.simulation, 'd1')).toBeUndefined()
 })
 

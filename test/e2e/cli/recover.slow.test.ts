@@ -64,7 +64,7 @@ it('refuses a whole cluster with exit 12 and lists the recipes, none of which fi
   const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   await expect(cluster.run(io => recover({ ...args, dryRun: true }, io))).rejects.toMatchObject({
     exit: 'refused',
-    message: expect.stringMatching(/^a safety rule refused it: RB0862\n/) as string,
+    message: expect.stringMatching(/^a safety rule refused the plan: RB0862\n/) as string,
   })
   const { file: _file, ...rest } = args
   const shown = await cluster.run(io => recover({ ...rest, scenario: 'dtr-ha.yml' }, io))
@@ -156,6 +156,6 @@ it('takes a total loss for what a backup is for: looks first, and takes no flag 
     cluster.run(io => recover({ ...args, scenario: 'dtr-total-loss', dryRun: true }, io)),
   ).rejects.toMatchObject({
     exit: 'refused',
-    message: expect.stringMatching(/^a safety rule refused it: RB0862\n/) as string,
+    message: expect.stringMatching(/^a safety rule refused the plan: RB0862\n/) as string,
   })
 })

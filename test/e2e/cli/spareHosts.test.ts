@@ -205,7 +205,7 @@ it('restores a registry into a copy again only after a reset', async () => {
   await succeed(site, 'runbook new drill --playbook registry-ha.yml --scenario backup --yes')
   const fill = 'runbook restore spare.yml --from registry-ha.yml --yes-name registry-ha-spare'
   await succeed(site, fill)
-  expect((await site.type(fill)).text).toContain('refused it: RB0940')
+  expect((await site.type(fill)).text).toContain('refused the plan: RB0940')
   await succeed(site, 'runbook reset spare.yml --yes-name registry-ha-spare')
   await succeed(site, fill)
 })

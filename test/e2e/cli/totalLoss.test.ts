@@ -20,7 +20,7 @@ async function expectRestoreAdvised(site: Operated, code: string, recipe: string
   const file = `${site.topology.name}.yml`
   const restore = `runbook restore ${file} --backup good`
   const refused = await site.type(`runbook apply ${file} --yes`)
-  expect(refused.text).toContain(`a safety rule refused it: ${code}`)
+  expect(refused.text).toContain(`a safety rule refused the plan: ${code}`)
   expect(refused.text).toContain(`to restore the backup, run \`${restore}\``)
   expect(refused.code).toBe(12)
   const status = await site.type(`runbook status ${file}`)

@@ -28,7 +28,7 @@ it('asks again, and then refuses by name to move a database whose place is unkno
   const { site, timeOut } = await install()
   editFile(site, 'files/orders/compose.yml', 'hostname == w1', 'hostname == w2')
   timeOut(/runbook-volume-uses/, 1, 1)
-  expect((await site.type(APPLY)).text).toContain('safety rule refused it: RB1442')
+  expect((await site.type(APPLY)).text).toContain('safety rule refused the plan: RB1442')
   timeOut(/runbook-volume-uses/)
   const { code, text } = await site.type(APPLY)
   expect(code).toBe(12)
@@ -43,21 +43,21 @@ it('goes on as its help says, but heeds an answer that comes under the lock', as
   rewritePlaybook(site, text => `${text}accept: [${entry.replace('WHY', 'looked by hand')}]\n`)
   await succeed(site, `${APPLY} --dry-run`)
   timeOut(COPIES, 1, 2)
-  expect((await site.type(APPLY)).text).toContain('safety rule refused it: RB1443')
+  expect((await site.type(APPLY)).text).toContain('safety rule refused the plan: RB1443')
 })
 
 it('refuses a plan whose guard loses its answer under the lock', async () => {
   const { site, timeOut } = await install()
   editFile(site, 'files/orders/compose.yml', /image: \S+/, 'image: postgres:other')
   timeOut(COPIES, 2)
-  expect((await site.type(APPLY)).text).toContain('safety rule refused it: RB1151')
+  expect((await site.type(APPLY)).text).toContain('safety rule refused the plan: RB1151')
 })
 
 it('lets no script install over a lost swarm that it could not see', async () => {
   const { site, timeOut } = await install()
   site.reinstall(['m1', 'w1', 'w2'])
   timeOut(/^m1 docker info/)
-  expect((await site.type(APPLY)).text).toMatch(/RB1148.*refused it: RB1151/)
+  expect((await site.type(APPLY)).text).toMatch(/RB1148.*refused the plan: RB1151/)
 })
 
 it('status cannot tell of a volume whose check fails, and says why', async () => {

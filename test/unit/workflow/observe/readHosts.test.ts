@@ -14,7 +14,6 @@ const found = (code: Code, severity: Finding['severity'], host?: string): Findin
   ...(host !== undefined && { host }),
 })
 
-/** How a refusal ends that was shown under hundreds of lines of plan. */
 function refusal(findings: readonly Finding[]): string {
   try {
     requireNoErrorFindings({ findings })
@@ -24,22 +23,21 @@ function refusal(findings: readonly Finding[]): string {
   return 'allowed'
 }
 
-it('repeats what refuses a plan, with what helps', () => {
+it('lists the errors that refuse a plan, each with its help', () => {
   expect(refusal([found('RB0803', 'error', 'm1'), found('RB0804', 'warning'), found('RB0827', 'error')]))
-    .toBe(`2 safety rules refused it: RB0803, RB0827
-  RB0803 is broken (m1)
-    = help: mend RB0803
-  RB0827 is broken
-    = help: mend RB0827`)
+    .toBe(`2 safety rules refused the plan: RB0803, RB0827
+error[RB0803] RB0803 is broken (m1)
+  = help: mend RB0803
+error[RB0827] RB0827 is broken
+  = help: mend RB0827`)
   expect(refusal([found('RB0804', 'warning')])).toBe('allowed')
 })
 
-it('does not repeat a whole plan', () => {
+it('lists an error once if it differs only by host', () => {
   const many = Array.from({ length: 30 }, (_, i) => found('RB0803', 'error', `h${i}`))
-  expect(refusal(many).split('\n')).toHaveLength(1 + 2 * 10 + 1)
-  expect(refusal(many)).toMatch(
-    /^30 safety rules refused it: RB0803\n[^]* {2}and 20 more, among the findings of the plan$/,
-  )
+  expect(refusal(many)).toBe(`a safety rule refused the plan: RB0803
+error[RB0803] RB0803 is broken (h0; the same for h1 to h29)
+  = help: mend RB0803`)
 })
 
 it('says once what keeps us from all hosts behind a bastion that wants a code besides the key', () => {

@@ -1,0 +1,35 @@
+import { computeQuorumMargins } from '../plan/quorum.ts'
+import { sanitizeOutput } from './clean.ts'
+import { type FindingEntry, listFindings } from './findings.ts'
+import type { PlanReport } from './planReport.ts'
+
+export type RefusedPlan = Pick<PlanReport, 'findings'> & Partial<Pick<PlanReport, 'plan' | 'facts'>>
+
+/** Words the errors that refuse a plan, as the message and the help of the error that ends the command. */
+export function describeRefusal(report: RefusedPlan): readonly [message: string, help: string] {
+  const errors = listFindings({ findings: report.findings }, true).filter(
+    ({ severity }) => severity === 'error',
+  )
+  const codes = [...new Set(errors.map(({ code }) => code))]
+  const rules = codes.length === 1 ? 'a safety rule' : `${codes.length} safety rules`
+  const lines = [`${rules} refused the plan: ${codes.join(', ')}`]
+  for (const { code, message, where, help } of errors) {
+    lines.push(sanitizeOutput(`error[${code}] ${message}${where === '' ? '' : ` (${where})`}`))
+    if (help !== undefined) lines.push(`  = help: ${sanitizeOutput(help)}`)
+  }
+  const next = findNextCommand(errors, report)
+  const help = `this plan was not run; \`runbook explain ${codes[0]}\` has the details`
+  return [lines.join('\n'), next === undefined ? help : `${help}\nnext: ${next}`]
+}
+
+/**
+ * People type a `next:` line without reading. So it names only a backup that the plan needs, never a way out that deletes
+ * something, such as `--prune`. While a cluster member is down, the backup might be refused too.
+ */
+function findNextCommand(errors: readonly FindingEntry[], { plan, facts }: RefusedPlan): string | undefined {
+  if (!plan || !facts) return undefined
+  const commands = errors.map(({ help = '' }) => /^run `(runbook backup create [^`]+)`, then/.exec(help)?.[1])
+  if (commands.includes(undefined)) return undefined
+  const margins = Object.values(computeQuorumMargins(plan.quorums, facts))
+  return margins.every(({ up, members }) => up === members) ? commands[0] : undefined
+}

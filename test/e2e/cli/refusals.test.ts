@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest'
+import { editPlaybook, installForTest, rewritePlaybook, succeed } from './operated.ts'
+import { request } from './otherMachines.ts'
+import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
+
+const APPLY = 'runbook apply dtr-ha.yml --yes'
+const count = (text: string, part: string): number => text.split(part).length - 1
+
+it('prints each error once and last, and offers no command that deletes', async () => {
+  const site = await installForTest('dtr-ha', '')
+  editPlaybook(site, '    - host: d2\n    - host: d3\n', '')
+  for (const command of [APPLY, `${APPLY} --dry-run`, 'runbook plan dtr-ha.yml']) {
+    const { code, text, stdout, lines, next } = await site.type(command)
+    expect([code, count(text, 'DTR has replicas on d2'), next], text).toEqual([12, 1, []])
+    expect(stdout).not.toContain('error[')
+    expect(lines.slice(-3).join('\n')).toMatch(/^error\[RB0855\].*dtr-ha.yml:\d+.*\n.*--prune.*\[d2, d3\]/)
+    expect(text.includes('[RB0211]')).toBe(command !== APPLY)
+  }
+})
+
+it('names the whole way to another storage in the first refusal', async () => {
+  const site = await installForTest('dtr-ha', '')
+  request(site, 'push', 'team/app:1')
+  editPlaybook(site, '/export/dtr', '/export/new')
+  const { code, text } = await site.type(APPLY)
+  expect(code).toBe(12)
+  const [move = '', , section = '', ...pieces] = [...text.matchAll(/`([^`]+)`/g)].map(
+    ([, piece = '']) => piece,
+  )
+  const keys = pieces.filter(piece => piece.includes(': {'))
+  editPlaybook(site, /^dtr:/m, `dtr:\n  ${move}`)
+  rewritePlaybook(site, playbook => `${playbook}\n${[section, ...keys].join('\n  ')}\n`)
+  await succeed(site, 'runbook new key')
+  expect(pieces).toContain('runbook new key')
+  expect((await site.type(APPLY)).next).toEqual(['runbook backup create dtr-ha.yml'])
+  await succeed(site, 'runbook backup create dtr-ha.yml')
+  expect((await succeed(site, APPLY)).text).toMatch(/Move the registry to .*\/export\/new/)
+  expect(request(site, 'pull', 'team/app:1')).toBe(true)
+})
+
+it('switches the storage of a registry without images, and needs no backup for that', async () => {
+  const site = await installForTest('dtr-ha', '')
+  getSimulatedDtr(site.simulation)?.repositories.splice(0)
+  editPlaybook(site, '/export/dtr', '/export/new')
+  expect((await site.type(APPLY)).text).toMatch(/`moveImages: true` under `dtr`\. To keep/)
+  editPlaybook(site, /^dtr:/m, 'dtr:\n  moveImages: true')
+  await succeed(site, APPLY)
+  expect(JSON.stringify(getSimulatedDtr(site.simulation)?.storage)).toContain('/export/new')
+})
