@@ -104,9 +104,10 @@ async function planNewMembers(from: string, to: string, flags: object): Promise<
   writeFileSync(join(folder, 'grown.yml'), text.replace(from, to))
   out = ''
   const args = { file: 'grown.yml', format: 'text' as const, offline: false, detailedExitcode: false }
-  const exit = await plan({ ...args, ...flags }, cluster.io).catch(
-    (error: unknown) => (error as CommandError).exit,
-  )
+  const exit = await plan({ ...args, ...flags }, cluster.io).catch((error: unknown) => {
+    out += (error as CommandError).message
+    return (error as CommandError).exit
+  })
   return [exit, out.replaceAll(/\s+/g, ' ')]
 }
 
