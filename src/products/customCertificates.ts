@@ -111,14 +111,17 @@ function checkPrivateKey(
     privateKey = createPrivateKey(key)
   } catch {
     return /ENCRYPTED/.test(key)
-      ? keyProblem('the key is locked with a passphrase', '`openssl pkey -in KEY -out OPEN_KEY` opens it')
-      : keyProblem('this is no private key in PEM form', "it should begin with '-----BEGIN'")
+      ? keyProblem(
+          'the private key is encrypted with a passphrase',
+          'decrypt it with `openssl pkey -in KEY -out OPEN_KEY`',
+        )
+      : keyProblem('this is not a private key in PEM format', "it should begin with '-----BEGIN'")
   }
   if (leaf.checkPrivateKey(privateKey)) return []
   const ownerIndex = chain.findIndex(certificate => certificate.checkPrivateKey(privateKey))
   if (ownerIndex < 0) {
-    const message = `this is the key of another certificate, not of ${formatSubject(leaf)}`
-    return keyProblem(message, 'name the key that the certificate was requested with')
+    const message = `this private key does not belong to the certificate ${formatSubject(leaf)}`
+    return keyProblem(message, 'use the key that the certificate was requested with')
   }
   const message = `the key's certificate is number ${ownerIndex + 1} in the file, but servers present the first certificate`
   const help = 'put the server certificate first in the file, followed by the certificates that signed it'
@@ -136,7 +139,7 @@ function checkChain(
   ]
   const [leaf] = chain
   if (leaf !== undefined && !allowsServerAuth(leaf)) {
-    const message = `${formatSubject(leaf)} is not for servers, by its extended key usage`
+    const message = `the extended key usage of ${formatSubject(leaf)} does not allow use by a server`
     return chainProblem(message, 'get a certificate with the extended key usage serverAuth')
   }
   const visited = new Set<X509Certificate>()
@@ -154,12 +157,12 @@ function checkChain(
       const [subject, issuer] = [formatSubject(last), formatCommonName(last.issuer)]
       return [...chain, ...authorities].some(other => other !== last && other.subject === last.issuer)
         ? chainProblem(
-            `${subject} was signed with another key than that of the ${issuer} given here`,
-            "give the authority's certificate that was in use when this one was issued",
+            `the signature of ${subject} does not match the given CA certificate ${issuer}`,
+            'use the CA certificate that was current when the signed certificate was issued',
           )
         : chainProblem(
-            `${subject} was issued by ${issuer}, which neither follows it in the file nor is in 'ca'`,
-            "append the intermediate certificates to the file of 'cert', each behind the one that it signed",
+            `the issuer of ${subject}, ${issuer}, is neither next in the file nor in 'ca'`,
+            "append the intermediate certificates to the 'cert' file, each after the certificate that it signed",
           )
     }
     current = next
@@ -248,7 +251,7 @@ function checkValidityDates(
     ? `has been invalid since ${invalid.validTo}`
     : `is not valid before ${invalid.validFrom}`
   const help = isExpired
-    ? 'have a new one issued'
+    ? 'get a new certificate'
     : 'check the clock of this machine, or wait until the certificate becomes valid'
   return [createFinding('RB0217', [...path, 'cert'], `${formatSubject(invalid)} ${problem}`, help)]
 }

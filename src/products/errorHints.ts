@@ -9,7 +9,7 @@ export interface ErrorHint {
 }
 
 export const REFUSED_PASSWORD_ADVICE =
-  'UCP has another password than ucp.adminPassword. A restored UCP has the password of the day of the backup: log in with that one in a browser and set the current one, or point ucp.adminPassword to it'
+  "UCP's password differs from ucp.adminPassword. A restored UCP has the password from the time of the backup. Log in with the old password in a browser and change it, or set ucp.adminPassword to the old password"
 
 /** Known error messages of Docker, UCP and DTR. More specific patterns come first. */
 export const errorHints: readonly ErrorHint[] = [
@@ -24,7 +24,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /error creating vxlan interface.*file exists/i,
-    hint: 'an overlay network has left its interface behind: `ip -d link show type vxlan` on the host lists it, and `ip link delete NAME` or a reboot removes it',
+    hint: 'a removed overlay network has left its VXLAN interface on the host: find it with `ip -d link show type vxlan`, then run `ip link delete NAME` or reboot',
   },
   {
     pattern: /error creating vxlan interface/i,
@@ -32,7 +32,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /non-overlapping IPv4 address pool|all predefined address pools have been fully subnetted/,
-    hint: 'Docker has no free subnet for a network: unused networks take them all (`docker network prune`), or a route of the host, often a VPN\'s, covers them (`ip route`). "default-address-pools" in /etc/docker/daemon.json names others',
+    hint: 'Docker has no free subnet for a new network. Remove unused networks (`docker network prune`), check whether a route such as a VPN\'s covers the subnets (`ip route`), or add subnets to "default-address-pools" in /etc/docker/daemon.json',
   },
   {
     pattern: /failed to mark.*invalid checksum digest format/,
@@ -68,7 +68,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /Stale (NFS )?file handle/,
-    hint: 'the NFS mount on this host is stale, because the export was replaced on the server. `runbook repair` mounts it again if it is that of `storage.url`; any other needs umount and mount',
+    hint: 'the NFS mount on this host is stale, because the export was replaced on the server. `runbook repair` remounts the export in `storage.url`; remount any other export yourself',
   },
   {
     pattern: /\/\.runbook-\S+: Permission denied/,
@@ -86,7 +86,7 @@ export const errorHints: readonly ErrorHint[] = [
     // This message is about an IP address in an overlay network. The message for a busy port has the same words, but after `bind`
     // or in brackets, so the pattern does not match it.
     pattern: /(msg="|FATA\[\d+\] |from daemon: )Address already in use/,
-    hint: 'an address in an overlay network is still taken, as happens after the swarm was re-created; no port is in use. Another try usually gets a free one. `docker network inspect dtr-ol` on each DTR host lists the addresses',
+    hint: 'no port is in use: an IP address in an overlay network is still allocated, which happens after the swarm was re-created. A retry usually gets a free address. `docker network inspect dtr-ol` on each DTR host lists the addresses',
   },
   {
     pattern: /(fatal|FATA).*recent.backup/,
@@ -223,7 +223,7 @@ export function findHintForFailedStep(
   if (!wasInstallerCutOffByBalancer(step, lastLines)) return findHintForErrorOutput(lastLines)
   const balancers = Object.values(plan.hosts).filter(({ roles }) => roles.includes('loadBalancer'))
   const place = balancers.length === 0 ? '' : ` on ${balancers.map(({ name }) => name).join(', ')}`
-  return `the installer reaches UCP through the load balancer${place}, and that connection was cut. The balancer's log shows whether it has taken a manager out, or ended an idle connection. Once the managers are steady, \`runbook repair\` sets up any replica that was left incomplete`
+  return `the installer lost its connection to UCP through the load balancer${place}. Check the load balancer's log for a manager marked down or an idle timeout. Once the managers are stable, \`runbook repair\` sets up any replica that was left incomplete`
 }
 
 /** True if a command has failed for a reason that passes, so that its step is worth another attempt. */

@@ -10,16 +10,16 @@ const managedFlags: { readonly [product in 'ucp' | 'dtr']: { readonly [flag: str
     '--pod-cidr': "'ucp.podCidr'",
     '--license': "'ucp.license'",
     '--external-server-cert': "'ucp.certificates'",
-    '--interactive': 'nothing: nobody is there to answer',
-    '--swarm-grpc-port': 'nothing: nodes join by port 2377',
+    '--interactive': 'no such flag: the installer runs unattended',
+    '--swarm-grpc-port': 'no such flag: nodes join on port 2377',
   },
   dtr: {
     '--ucp-url': "the first of 'ucp.managers'",
     '--ucp-node': "'dtr.replicas'",
-    '--ucp-ca': 'nothing: it is fetched from UCP',
+    '--ucp-ca': 'no such flag: runbook fetches the CA from UCP',
     '--ucp-username': "'ucp.adminUsername'",
     '--replica-id': "'dtr.replicas[].id'",
-    '--existing-replica-id': 'nothing: a healthy replica is chosen',
+    '--existing-replica-id': 'no such flag: runbook picks a healthy replica',
     '--replica-http-port': "'dtr.replicas[].httpPort'",
     '--replica-https-port': "'dtr.replicas[].httpsPort'",
     '--dtr-external-url': "'dtr.externalUrl'",
@@ -62,7 +62,7 @@ export function checkExtraFlags(product: 'ucp' | 'dtr', flags: readonly string[]
       return [createFinding('RB0343', path, `${flag} may split the registry and lose data`, 'delete it')]
     if (!checkSkippingFlags.has(flag)) return []
     const help = 'delete it, or accept RB0344 with a reason'
-    return [createFinding('RB0344', path, `${flag} switches off a check`, help)]
+    return [createFinding('RB0344', path, `${flag} turns off one of the installer's checks`, help)]
   })
 }
 

@@ -29,7 +29,7 @@ const managerPorts: PortPurposes = {
   12381: 'cluster CA',
   12382: 'client CA',
   12383: 'auth store',
-  12384: 'auth store replication',
+  12384: 'user database replication',
   12385: 'auth API',
   12386: 'auth worker',
   12387: 'metrics',
@@ -47,7 +47,7 @@ const portsAddedByVersion: readonly AddedPorts[] = [
   {
     from: '3.7',
     nodes: { 9100: 'metrics of the node', 10248: 'kubelet health' },
-    managers: { 9055: 'metrics of the auth store' },
+    managers: { 9055: 'metrics of the user database' },
   },
 ]
 

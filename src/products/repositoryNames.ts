@@ -157,7 +157,7 @@ export function pairRepositories(
     if (!matchesAny(only, oldName) || matchesAny(selection.except, oldName)) continue
     const rival = pairs.get(target)
     if (!isRepositoryName(target))
-      problems.push(`${source} would be named '${target}', which is no repository name`)
+      problems.push(`${source} would be named '${target}', which is not a valid repository name`)
     else if (rival) problems.push(`${rival.source} and ${source} would both be named ${target}`)
     else pairs.set(target, { source, target })
   }

@@ -7,7 +7,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /addrtype.*(not supported|No such file)/,
-    hint: 'the kernel lacks the module xt_addrtype. On RHEL 10 and its rebuilds, run `dnf install kernel-modules-extra-$(uname -r)`',
+    hint: 'the kernel module xt_addrtype is missing. On RHEL 10 and its rebuilds, run `dnf install kernel-modules-extra-$(uname -r)`',
   },
   {
     pattern: /status=21[67]\/(USER|GROUP)|Failed to determine (user|group) credentials/i,
@@ -35,7 +35,7 @@ export const serviceErrorHints = [
   },
   {
     pattern: /unknown directive "stream"/i,
-    hint: 'NGINX lacks its stream module: install libnginx-mod-stream, or nginx-mod-stream on Red Hat',
+    hint: "NGINX's stream module is missing: install libnginx-mod-stream, or nginx-mod-stream on Red Hat",
   },
   {
     pattern: /Cannot raise FD limit|too many open files/i,

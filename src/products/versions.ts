@@ -33,13 +33,13 @@ export function checkUcpVersion({ ucp, docker }: Topology): readonly Finding[] {
   }
   const [major] = parseVersionNumbers(ucp.version)
   if (major !== 3)
-    return [createFinding('RB0405', path, `UCP ${ucp.version} is not of the 3.x line`, 'use a 3.x version')]
+    return [createFinding('RB0405', path, `UCP ${ucp.version} is not a 3.x version`, 'use a 3.x version')]
   const compatible = compatibleVersions[minorVersionOf(ucp.version)]
   if (compatible === undefined) {
     const help = `known: ${Object.keys(compatibleVersions).join(', ')}`
-    return [createFinding('RB0403', path, `there is no known UCP ${minorVersionOf(ucp.version)}`, help)]
+    return [createFinding('RB0403', path, `runbook does not know UCP ${minorVersionOf(ucp.version)}`, help)]
   }
-  const message = `engine ${docker.version} was not released for UCP ${ucp.version}`
+  const message = `Docker Engine ${docker.version} is not supported with UCP ${ucp.version}`
   if (!compatible.engines.some(engine => versionsOverlap(engine, docker.version)))
     return [createFinding('RB0401', ['docker', 'version'], message, `use ${compatible.engines.join(' or ')}`)]
   // UCP and Docker Engine match in their minor versions, but certain patch releases may still be incompatible.
@@ -57,7 +57,7 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
   const knownLines = [...new Set(Object.values(compatibleVersions).flatMap(compatible => compatible.dtr))]
   if (!knownLines.includes(minorVersionOf(dtr.version))) {
     const help = `known: ${knownLines.sort(compareVersions).join(', ')}`
-    return [createFinding('RB0403', path, `there is no known DTR ${minorVersionOf(dtr.version)}`, help)]
+    return [createFinding('RB0403', path, `runbook does not know DTR ${minorVersionOf(dtr.version)}`, help)]
   }
   const compatible = ucp === undefined ? undefined : compatibleVersions[minorVersionOf(ucp.version)]
   if (ucp === undefined || compatible === undefined) return []
@@ -67,11 +67,11 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
       ({ since, requires }) => [since[0], requires[0]].sort().join() === 'dtr,engine',
     )
     if (!dtrEngineRule || isDtrInstallerTooOld(dtr.version, docker.version)) return []
-    const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
+    const message = `DTR ${dtr.version} is not supported with Docker Engine ${docker.version}`
     return [createFinding('RB0402', path, message, formatCompatibilityRule(dtrEngineRule))]
   }
-  const help = `use ${compatible.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another UCP`
-  return [createFinding('RB0402', path, `DTR ${dtr.version} was not released for UCP ${ucp.version}`, help)]
+  const help = `use ${compatible.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another version of UCP`
+  return [createFinding('RB0402', path, `DTR ${dtr.version} is not supported with UCP ${ucp.version}`, help)]
 }
 
 /** True if the engine's minimum API version is 1.40 or higher. Up to Engine 28, it is at most 1.24. RB0408 has the sources. */
@@ -80,7 +80,8 @@ export const refusesOldClients = (engineVersion: string): boolean => isVersionAt
 export const isDtrInstallerTooOld = (dtrVersion: string, engineVersion: string): boolean =>
   refusesOldClients(engineVersion) && !isVersionAtLeast(dtrVersion, '2.10')
 
-const ONLY_IF_IT_RUNS = 'An engine cannot be downgraded, so `apply` refuses this pair unless it already runs'
+const ONLY_IF_IT_RUNS =
+  'Docker Engine cannot be downgraded, so `apply` refuses this combination unless the cluster already runs it'
 
 export function checkEngineAcceptsDtr({ dtr, docker }: Topology): readonly Finding[] {
   if (!dtr || !isDtrInstallerTooOld(dtr.version, docker.version)) return []

@@ -67,7 +67,7 @@ function simulateLook(simulation: Simulation, host: string, [cluster, names = ''
 function simulateWipe(simulation: Simulation, host: string, cluster: string, spool: string): Exit {
   const { files = {}, state = {} } = simulation.hosts[host] ?? {}
   if (files[CLAIM]?.content !== cluster)
-    return exit(3, '', `runbook: no drill of ${cluster} has claimed this host\n`)
+    return exit(3, '', `runbook: no drill of ${cluster} has reserved this host\n`)
   const { images = {} } = readEngineState(simulation, host)
   state['docker'] = { swarm: null, containers: {}, volumes: {}, images }
   for (const product of ['ucp', 'dtr']) Reflect.deleteProperty(simulation.shared, product)
@@ -90,7 +90,7 @@ function simulateStorage(simulation: Simulation, [action, cluster, folder, sourc
     return exit(0)
   }
   if (!(claim in store.files) && listSimulatedImages(store).length > 0)
-    return exit(3, '', `runbook: ${name} has images that no drill has put there\n`)
+    return exit(3, '', `runbook: ${name} has images that are not from a drill\n`)
   setStoreFiles(simulation, name, { ...store.files, [claim]: '' })
   return exit(0)
 }

@@ -185,7 +185,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     const aside = `${name}.before-${Object.keys(volumes).filter(one => one.startsWith(`${name}.before-`)).length + 1}`
     if (live) volumes[aside] = live
     volumes[name] = { ...staged, bornMs: simulation.clockMs, restoredBy: `${copyId} ${digest(staged.files)}` }
-    return exit(0, live ? `what it replaces is now volume ${aside}\n` : '')
+    return exit(0, live ? `the old data is now in volume ${aside}\n` : '')
   },
 }
 

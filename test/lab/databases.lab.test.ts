@@ -254,7 +254,9 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
         : undefined,
     )
     const [ended] = await withWriters(Promise.all([type(15, ...trial), shrinkDuringLoad]))
-    expect(ended).toMatch(/the trial was ended.* on \/var\/lib\/docker\/volumes.*next: runbook resume/)
+    expect(ended).toMatch(
+      /the test restore was aborted.* on \/var\/lib\/docker\/volumes.*next: runbook resume/,
+    )
     expect(await type(0, 'backup', 'list', site.file)).toMatch(
       /^room .*?volume shop_orders: not test-restored/,
     )

@@ -242,11 +242,11 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
       ['sleep 600', 'did not end within 10 s'],
       ['echo "$TOKEN"', 'printed a secret'],
       ['etcdclt endpoint health', 'calls etcdclt, which was not found'],
-      ['etcdctl endpoint helth', 'printed its usage'],
+      ['etcdctl endpoint helth', 'printed a usage message'],
     ] as const) {
       site.set('services', { etcd: { healthy, env: { TOKEN: '${{ secret("file:token") }}' } } })
       const [status, run] = [await type('status'), await type('apply', '--yes')]
-      expect(status.text).toContain(`could not tell its health: 'healthy' ${why}`)
+      expect(status.text).toContain(`its health is unknown: 'healthy' ${why}`)
       expect(run).toMatchObject({ code: 12, text: expect.stringContaining(why) as string })
       expect(status.text + run.text).not.toContain('a-secret-token')
     }

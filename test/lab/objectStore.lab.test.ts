@@ -63,7 +63,7 @@ describe.skipIf(reason !== undefined)('an object store that only the hosts reach
     const end = await readOutput('apply', 'lab.yml', '--yes')
     console.info(end.out.slice(-3000), end.err.slice(-2000))
     expect(end.code).toBe(15)
-    expect(end.out).toMatch(/503 storage/)
+    expect(end.out).toMatch(/503: storage/)
   })
 
   test('is done when the playbook names one that the registry reaches', async () => {

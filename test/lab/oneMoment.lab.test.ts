@@ -208,7 +208,7 @@ describe.skipIf(reason !== undefined)('Gitea with PostgreSQL', () => {
     useStore('restic')
     site.remove('stacks.shop.volumes.uploads.stop')
     const { code, text } = await client.during(backUp)
-    expect([code, text]).toEqual([0, expect.stringContaining('are from different moments')])
+    expect([code, text]).toEqual([0, expect.stringContaining('were saved at different times')])
     const { onDisk, inDatabase } = await restore()
     expect(onDisk).not.toEqual(inDatabase)
   })

@@ -14,7 +14,7 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
   6: 'the name does not resolve',
   7: 'the connection is refused',
   28: 'the connection times out',
-  35: 'the connection is closed before TLS, as by a balancer without a healthy replica',
+  35: 'the connection is closed before the TLS handshake; the load balancer may have no healthy replica',
   51: 'the certificate is for another name',
   52: 'the connection is closed without an answer',
   56: 'the connection is reset',
@@ -36,14 +36,14 @@ const PUSH_FAILURES: { readonly [status: string]: string } = {
   '000': 'the connection is lost',
   402: 'the registry has no licence (HTTP 402)',
   405: 'the registry is read-only',
-  500: 'the registry cannot write, as when its storage is full (HTTP 500)',
+  500: 'the registry cannot write (HTTP 500); its storage may be full',
 }
 
 export const clientPullFact: Fact<PullResult> = {
   name: 'acceptance.front',
   subject: (_, host) => `a pull by the registry's public name from ${host}`,
   about:
-    "A login and a pull of the test image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password and the token are sent only to a certificate that this host trusts.",
+    "Logs in and pulls the test image through the load balancer, using the registry's public name, args {registry, port, repository, ref, actions, username, password}. Returns null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push', also pushes a fixed 14-byte layer. Credentials are sent only if this host trusts the registry's certificate.",
   scope: 'cluster',
   volatile: true,
   probe: args => ({
@@ -77,7 +77,8 @@ export const replicaTestFact: Fact<PullResult> = {
   ...clientPullFact,
   name: 'acceptance.replica',
   subject: (_, host) => `a pull and a push through the replica on ${host}`,
-  about: 'The same as acceptance.front, through the replica on this host and past the balancer.',
+  about:
+    'Runs the test of acceptance.front directly against the replica on this host, bypassing the load balancer.',
   probe: args => ({
     argv: [
       ...['sh', '-c', replicaTestScript, 'runbook-acceptance-replica'],

@@ -37,7 +37,7 @@ export const testTagFact: Fact<{ readonly digest: string; readonly same?: boolea
   name: 'acceptance.tag',
   subject: (_, host) => `the test image's tag on ${host}`,
   about:
-    "The digest that the test image's tag has at the replica on this host, args {registry, port, repository, ref, username, password, digest}: null, or {digest}, and with `digest` whether it is that one: {digest, same}.",
+    "The digest of the test image's tag on this host's replica, args {registry, port, repository, ref, username, password, digest}: null, or {digest}. If the arg `digest` is given, {same} tells whether the digests match.",
   scope: 'cluster',
   picks: { digest: "sed -n 's/^digest //p'" },
   probe(args) {

@@ -13,7 +13,7 @@ need=$(du -sm "$at" 2>/dev/null | cut -f 1)
 . ../../os/diskSpace.sh
 free=$(free_mb "$folder") || exit
 [ "$free" -gt "$((need + need / 50 + spare_mb))" ] ||
-  { echo "runbook: the images need $((need + need / 50)) MB, and $spare_mb MB to spare, but $free MB are free in $folder: name a larger disk as backup.spool" >&2; exit 3; }
+  { echo "runbook: the images need $((need + need / 50)) MB plus a reserve of $spare_mb MB, but $folder has $free MB free: set backup.spool to a larger disk" >&2; exit 3; }
 . ./deleteTmpOnExit.sh
 tmp=$folder/.images.tar.tmp
 tar -C "$at" --exclude='_uploads/*' -cf "$tmp" . || [ $? -eq 1 ] || exit 2

@@ -91,7 +91,7 @@ export function assessInventory(
   const { missing } = compareInventories(expected, inventory.tags)
   // Users also delete tags on purpose, so missing tags count as data loss only if more than half of the tags are gone.
   if (!earlierBackup || missing.length <= expected.length / 2) return { assessment: counts }
-  const marked = `${formatTagShare(missing.length, expected.length)} of set ${earlierBackup.name} are gone`
+  const marked = `${formatTagShare(missing.length, expected.length)} of backup ${earlierBackup.name} are gone`
   const examples = nameSomeTags(missing.map(({ tag, digest }) => ({ tag, digest })))
   return { assessment: { ...counts, marked }, examples }
 }
@@ -106,7 +106,7 @@ export function hasKeptAtLeastHalfOfTags(inventory: Inventory, earlier: Inventor
 const CAVEATS = new Map([
   [CHANGED_DURING_COPY, 'changed during the copy'],
   [DATABASE_CHANGED, 'with a database that may be corrupt'],
-  [UNCHECKED_PIPE, 'from an unchecked pipe'],
+  [UNCHECKED_PIPE, 'piped without pipefail'],
   [DUMP_LACKS, 'without some of its data'],
   [COUNT_FAILED, 'not fully counted'],
   [LOGIN_REFUSED, "refuses its service's password"],

@@ -20,7 +20,7 @@ field() { printf '%s' "$said" | sed -n 's/.*"'"$1"'" *: *"\([^"]*\)".*/\1/p'; }
 id=$(field backupId)
 [ -n "$id" ] || id=$(field id)
 [ -n "$id" ] || id=$(printf '%s' "$said" | tr -d '" \n')
-case $id in '' | *[!A-Za-z0-9_-]*) echo "runbook: UCP named no backup: $said" >&2; exit 1 ;; esac
+case $id in '' | *[!A-Za-z0-9_-]*) echo "runbook: UCP returned no backup id: $said" >&2; exit 1 ;; esac
 unknown_states=0
 while [ $unknown_states -lt 60 ]; do
   said=$(as_admin "$url/api/ucp/backup/$id") || exit
@@ -42,5 +42,5 @@ if [ -n "$problem" ]; then
   exit 1
 fi
 [ "$state" = SUCCESS ] || { printf 'runbook: UCP could not make its backup: %s\n' "$said" >&2; exit 1; }
-[ -s "$made/ucp.tar" ] || { echo "runbook: UCP says that its backup is made${node:+ on $node}, and $made/ucp.tar is not there on this host" >&2; exit 1; }
+[ -s "$made/ucp.tar" ] || { echo "runbook: UCP reports a finished backup${node:+ on $node}, but this host has no $made/ucp.tar" >&2; exit 1; }
 chown 0:0 "$made/ucp.tar" && chmod 0600 "$made/ucp.tar" && mv -f "$made/ucp.tar" "$folder/ucp.tar" && rm -rf "$made"

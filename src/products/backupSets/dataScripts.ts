@@ -11,7 +11,7 @@ import { CHECKS_ITS_PIPES } from '../../plan/strictScript.ts'
 export const RUN_USER_COMMAND = `if command -v bash >/dev/null; then bash -o pipefail -c "$1"
 elif sh -o pipefail -c : 2>/dev/null; then sh -o pipefail -c "$1"
 else
-  case $1 in "${CHECKS_ITS_PIPES}"*) ;; *[!\\|]\\|[!\\|]*) echo "warning[${UNCHECKED_PIPE}] a command has a pipe, and this shell has no pipefail, so a failure before the pipe goes unseen. Write A >FILE && B <FILE in place of A | B, or install bash" >&2 ;; esac
+  case $1 in "${CHECKS_ITS_PIPES}"*) ;; *[!\\|]\\|[!\\|]*) echo "warning[${UNCHECKED_PIPE}] a command uses a pipe, but this shell has no pipefail, so a failure before the pipe is not noticed. Write A >FILE && B <FILE instead of A | B, or install bash" >&2 ;; esac
   sh -c "$1"
 fi`
 

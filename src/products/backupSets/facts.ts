@@ -21,7 +21,7 @@ export const BACKUP_RECORDS_DIR = '/var/lib/runbook/backups'
 export const backupPartFact: Fact<{ readonly kept: boolean; readonly staged: boolean }> = {
   name: 'backup.part',
   about:
-    'An archive of a set on the host that makes it, args {folder, file}: null, or {kept: it is in the store, staged: it lies here}.',
+    'The state of a backup archive on the host that creates it, args {folder, file}: null, or {kept, staged}. kept: the archive is in the backup store. staged: the archive is on this host.',
   scope: 'host',
   probe: createScriptProbe(PRINT_ARCHIVE_STATE, 'runbook-backup-part', ['folder', 'file']),
   parse(exit) {
@@ -34,8 +34,7 @@ export const backupPartFact: Fact<{ readonly kept: boolean; readonly staged: boo
 
 export const backupSetFact: Fact = {
   name: 'backup.set',
-  about:
-    'A backup set as this host remembers it, args {set}: null, or {set, complete, verified, parts, versions}.',
+  about: "This host's record of one backup, args {set}: null, or {set, complete, verified, parts, versions}.",
   scope: 'host',
   probe: args =>
     scriptCommand(PRINT_BACKUP_RECORD, 'runbook-backup-set', [
@@ -100,7 +99,7 @@ export type BackupRecord = {
 export const backupSetsFact: Fact<readonly BackupRecord[]> = {
   name: 'backup.sets',
   about:
-    'All backup sets that this host remembers, newest first: [{set, complete, verified, parts, versions, ageSeconds}]. Changes by itself, so it is used only for findings.',
+    "This host's records of all backups, newest first: [{set, complete, verified, parts, versions, ageSeconds}]. The ages change over time, so the result is used only for warnings and errors.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(PRINT_BACKUP_RECORDS, 'runbook-backup-sets', [BACKUP_RECORDS_DIR]),
@@ -127,7 +126,8 @@ export const backupSetsFact: Fact<readonly BackupRecord[]> = {
  */
 export const backupNamesFact: Fact<readonly string[]> = {
   name: 'backup.names',
-  about: 'The names of all backup sets that were ever begun from here, sorted: a new set takes another.',
+  about:
+    'The sorted names of all backups that were ever started from this host. A new backup gets a different name.',
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(PRINT_BACKUP_NAMES, 'runbook-backup-names', [BACKUP_RECORDS_DIR]),
@@ -145,7 +145,7 @@ export const storedImagesFact: Fact<ImagePresenceOrRestoreProgress> = {
   name: 'backup.stored',
   subject: (_, host) => `the images in the storage, seen from ${host}`,
   about:
-    "Whether the open-source registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images count only with {countsTests: true}. With {keepsImages: true}, images that were there before count as restored.",
+    "Whether the open-source registry's storage has images, args {at, set}: null or 'some', and during the restore of the given backup 'begun' or 'restored'. Test images count only with {countsTests: true}. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe(args) {
     const [folder, backupName] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]
@@ -162,7 +162,7 @@ export const storedImagesFact: Fact<ImagePresenceOrRestoreProgress> = {
 
 export const resetNoteFact: Fact<boolean> = {
   name: 'backup.reset',
-  about: 'True if every backup set that this host remembers has the note of a later `runbook reset`.',
+  about: 'True if every backup that this host has a record of was followed by a `runbook reset`.',
   scope: 'host',
   probe: args => backupSetsFact.probe(args),
   parse: (exit, args) => backupSetsFact.parse(exit, args)?.every(({ reset }) => reset === true),

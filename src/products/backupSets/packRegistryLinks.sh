@@ -16,7 +16,7 @@ while :; do
   cut=$(awk 'length($2) < 64 { print $1; exit }' "$tmp.links")
   [ -n "$cut" ] || break
   tries=$((tries + 1))
-  [ "$tries" -lt 10 ] || { echo "runbook: this tag names no image: $cut. A full disk leaves such a tag. Push it again, or delete that folder in $at; then resume" >&2; exit 1; }
+  [ "$tries" -lt 10 ] || { echo "runbook: this tag points to no image: $cut. A full disk can cause this. Push it again, or delete that folder in $at; then resume" >&2; exit 1; }
   sleep 1
 done
 # `$seconds` is NFS's default. The kernel lists the times of a mount that has others.

@@ -13,7 +13,7 @@ while :; do
   left=$(docker ps --all --format '{{.Names}}' --filter 'name=^/?(ucp-|k8s_)'; docker volume ls --quiet --filter name=ucp- | grep '^ucp-')
   [ -n "$left" ] || break
   tries=$((tries + 1))
-  [ $tries -lt 15 ] || { echo "runbook: this of UCP is still here:" $left >&2; exit 1; }
+  [ $tries -lt 15 ] || { echo "runbook: these parts of UCP could not be removed:" $left >&2; exit 1; }
   sleep 2
 done
 names=$(docker config ls --format '{{.Name}}') || exit

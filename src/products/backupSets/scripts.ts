@@ -15,7 +15,7 @@ shift 2
 mkdir -p "$folder" || exit
 ${DELETE_TMP_ON_EXIT}
 "$@" </dev/null >"$tmp" || exit
-[ -s "$tmp" ] || { echo 'runbook: nothing was printed' >&2; exit 1; }
+[ -s "$tmp" ] || { echo 'runbook: the backup command wrote no data' >&2; exit 1; }
 mv -f "$tmp" "$folder/$file"`
 
 /** Runs UCP's backup command, adding --no-passphrase if the image supports it (late 3.1 releases require it). Arguments: IMAGE COMMAND…. */
@@ -120,7 +120,7 @@ export const REQUIRE_DISK_SPACE = `mkdir -p "$1" && rm -f "$1/images.tar" || exi
 ${FREE_MB}
 free=$(free_mb "$1") || exit
 [ "$free" -gt "$(($2 + ${SPARE_MB}))" ] ||
-  { echo "runbook: the archive needs $2 MB, and ${SPARE_MB} MB to spare, but $free MB are free in $1: name a larger disk as backup.spool" >&2; exit 3; }`
+  { echo "runbook: the archive needs $2 MB plus a reserve of ${SPARE_MB} MB, but $1 has $free MB free: set backup.spool to a larger disk" >&2; exit 3; }`
 
 /**
  * Script that creates a marker file which says "the snapshot of the images still has to be restored".

@@ -32,5 +32,5 @@ export function formatRestoreTrialsFile(resultByVolumeOrService: Trials): string
 }
 
 export function describeFailedTrial(part: string, failure: string): string {
-  return `the trial restore of ${part} failed: ${failure}`
+  return `the test restore of ${part} failed: ${failure}`
 }

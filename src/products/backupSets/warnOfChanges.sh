@@ -10,5 +10,5 @@ warn_of_changes() {
   printf '%s\n' "warning[@CHANGED_DURING_COPY@] $1 changed during its copy: $names. A database in this copy may be corrupt. Add 'stop: true', or use 'dump'" >&2
   database=$(printf '%s\n' "$changed" |
     grep -E '/(pg_wal|pg_xlog|#innodb_redo)/|/(pg_control|ibdata1|ib_logfile[0-9]+|WiredTiger[^/]*|db)$|[.](db|sqlite3?|mdb|ibd|wal)$|-(wal|journal)$' | head -n 1)
-  [ -z "$database" ] || printf '%s\n' "warning[@DATABASE_CHANGED@] the copy of $1 has a database that was written to meanwhile: $database" >&2
+  [ -z "$database" ] || printf '%s\n' "warning[@DATABASE_CHANGED@] the copy of $1 has a database that changed while it was copied: $database" >&2
 }

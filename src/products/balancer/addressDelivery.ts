@@ -9,20 +9,20 @@ import { keepalivedPaths } from './keepalivedConfig.ts'
 import type { SharedAddressSpec } from './pools.ts'
 
 const ADVICE =
-  "allow the address for all balancers at the provider (OpenStack: allowed address pairs), or use the provider's load balancer and delete 'address'"
+  "let all load balancers use the address in your cloud's settings (OpenStack: allowed address pairs), or use the cloud's load balancer and delete 'address'"
 
 export const deliveryScript = embedScript('products/balancer/addressDelivery.sh', { keepalivedPaths })
 
 export const deliveryFact: Fact<{ readonly isDropped: boolean }> = {
   name: 'loadBalancer.delivery',
-  subject: (args, host) => `the way from ${host} to ${requireStringArg(args, 'ip')}`,
+  subject: (args, host) => `the route from ${host} to ${requireStringArg(args, 'ip')}`,
   about:
-    'Whether a connection from a balancer to the virtual address args {ip, port} is lost, although the other balancers answer on that port: {isDropped}. null: keepalived is not set up for the address.',
+    'Whether a load balancer cannot connect to the shared IP address, although it reaches the other load balancers on the same port, args {ip, port}: {isDropped}. Null if keepalived is not configured for the address.',
   scope: 'cluster',
   volatile: true,
   reason: (answer, host) =>
     answer?.isDropped
-      ? `${host} reaches the other balancers, but not the shared address (RB0638): ${ADVICE}`
+      ? `${host} reaches the other load balancers, but not the shared IP address (RB0638): ${ADVICE}`
       : undefined,
   probe: createScriptProbe(deliveryScript, 'runbook-address-delivery', ['ip', 'port']),
   parse({ code, stdout }) {
@@ -64,15 +64,17 @@ export function checkNetworkLetsSharedIpMove(spec: SharedAddressSpec, facts: Fac
       { code: 'RB0638', severity, path, host, message, help: ADVICE },
     ]
     if (cutOff.includes(host))
-      return report('error', `${host} reaches the other balancers, but not ${ip}, which one of them has`)
+      return report(
+        'error',
+        `${host} reaches the other load balancers, but not their shared IP address ${ip}`,
+      )
     const { machine = '', isRouted } = lookUpAnswer(networkScanQuery(spec.address, host), facts) ?? {}
     const cloud = CLOUDS_WITHOUT_VRRP.find(([pattern]) => pattern.test(machine))?.[1]
-    if (cloud)
-      return report('error', `${host} is a machine of ${cloud}, where an address does not move by itself`)
+    if (cloud) return report('error', `${host} runs on ${cloud}, where keepalived cannot move an IP address`)
     const provider = CLOUDS_THAT_MAY_BLOCK_VRRP.exec(machine)?.[0]
     const hint = isRouted
-      ? `${host} reaches ${ip} through a gateway, which may not notice when the address moves to another balancer`
-      : provider && `${host} is a machine of ${provider}, whose network may not let ${ip} move`
-    return hint ? report('warning', `${hint}; apply tries the address from another balancer`) : []
+      ? `${host} reaches ${ip} through a gateway, which may not notice when the address moves to another load balancer`
+      : provider && `${host} runs on ${provider}, whose network may not let ${ip} move between hosts`
+    return hint ? report('warning', `${hint}; apply tests the address from another load balancer`) : []
   })
 }

@@ -32,7 +32,7 @@ const listAddressesCommand = createScriptProbe(listAddressesScript, 'runbook-add
 export const networkFact: Fact<{ readonly interface: string; readonly ip: string }> = {
   name: 'loadBalancer.network',
   about:
-    'Where a host is in the network of the virtual address args {ip}, on args {interface} if that is given: {interface, ip}. null: it has no address there.',
+    "The host's interface and address in the network of the shared IP address, args {ip} and optionally {interface}: {interface, ip}. Null if the host has no address in that network.",
   scope: 'host',
   probe: listAddressesCommand,
   parse(exit, args) {
@@ -55,12 +55,13 @@ export const networkFact: Fact<{ readonly interface: string; readonly ip: string
 export const holdsAddressFact: Fact<{ readonly holds: boolean }> = {
   name: 'loadBalancer.holding',
   subject: (args, host) => `${requireStringArg(args, 'ip')} on ${host}`,
-  about: 'Whether a host has the virtual address args {ip} now: {holds}. It moves by itself.',
+  about:
+    'Whether a host currently has the shared IP address, args {ip}: {holds}. keepalived can move the address at any time.',
   scope: 'cluster',
   volatile: true,
   reason: (answer, host) =>
     answer?.holds === false
-      ? `keepalived on ${host} has not taken the address; journalctl -u keepalived there says why`
+      ? `keepalived on ${host} has not taken the shared IP address; see journalctl -u keepalived there`
       : undefined,
   probe: listAddressesCommand,
   parse(exit, args) {
@@ -88,7 +89,7 @@ type KeepalivedState = {
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',
   about:
-    'What keepalived is configured for: {ours, playbook, ip, routerId, peers, holds}. ours: by runbook, for that playbook. peers: the other balancers. holds: the host has the address now. null: it has no configuration.',
+    "keepalived's configuration: {ours, playbook, ip, routerId, peers, holds}, or null if there is none. ours: runbook wrote it, for the named playbook. peers: the other load balancers. holds: the host currently has the shared IP address.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(readKeepalivedScript, 'runbook-keepalived-config', []),
@@ -115,7 +116,7 @@ export const keepalivedFact: Fact<KeepalivedState> = {
 const checkScriptFact: Fact = {
   name: 'loadBalancer.checkScript',
   about:
-    "runbook's health check for keepalived, which outlasts a deleted configuration: {kind, mode, sha256}. null: the host has none.",
+    "The health check file that runbook installed for keepalived: {kind, mode, sha256}, or null. It can remain after keepalived's configuration was deleted.",
   scope: 'host',
   volatile: true,
   probe: () => fileFact.probe({ path: keepalivedPaths.check }),
@@ -136,7 +137,7 @@ type NetworkScan = {
 export const networkScanFact: Fact<NetworkScan> = {
   name: 'loadBalancer.others',
   about:
-    'Who else is in the network of the virtual address args {ip, interface}, before keepalived runs there: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the way to the address leads through a gateway. used: somebody has the address. routers: virtual routers heard within 3 seconds, addresses as bytes. What could not be told is missing.',
+    'Looks for conflicts with the shared IP address before keepalived starts, args {ip, interface}: {machine, isRouted, used, routers: [{id, ips}]}. isRouted: the route to the address goes through a gateway. used: a machine already has the address. routers: VRRP routers heard within 3 seconds, with addresses as bytes. Unknown fields are omitted.',
   scope: 'cluster',
   volatile: true,
   silence: {
@@ -164,7 +165,8 @@ export const networkScanFact: Fact<NetworkScan> = {
 
 export const resolvedNameFact: Fact<readonly string[]> = {
   name: 'loadBalancer.leads',
-  about: 'Where the name args {name} leads for a host: its addresses. null: nowhere.',
+  about:
+    'The IP addresses that a name resolves to on a host, args {name}. Null if the name does not resolve.',
   scope: 'host',
   volatile: true,
   probe: createScriptProbe(resolveNameScript, 'runbook-address-name', ['name', 'ip']),

@@ -12,21 +12,21 @@ export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): Stat
   const holders = hosts.filter(holdsAddress)
   const unknownHosts = hosts.filter(host => holdsAddress(host) === undefined)
   if (holders.length > 1) {
-    const detail = `${holders.join(' and ')} have it at once: they do not hear each other (VRRP, IP protocol 112)`
+    const detail = `${holders.join(' and ')} have the address at once: VRRP (IP protocol 112) does not pass between them`
     return { item, state: 'degraded', detail }
   }
   const [host] = holders
   const cutOff = listBalancersCutOffFromSharedIp(spec, facts)
   if (host !== undefined && cutOff.length > 0) {
-    const detail = `${host} has it, but it cannot be reached from ${cutOff.join(', ')}`
+    const detail = `${host} has the address, but it is unreachable from ${cutOff.join(', ')}`
     return { item, host, state: 'degraded', detail }
   }
-  if (host !== undefined) return { item, host, state: 'ok', detail: `${host} has it` }
+  if (host !== undefined) return { item, host, state: 'ok', detail: `${host} has the address` }
   if (unknownHosts.length > 0) {
-    const detail = `could not ask ${unknownHosts.join(', ')}, and nobody else has it`
+    const detail = `could not query ${unknownHosts.join(', ')}, and no other host has the address`
     return { item, state: 'unknown', detail }
   }
-  return { item, state: 'degraded', detail: 'no balancer has it' }
+  return { item, state: 'degraded', detail: 'no load balancer has the address' }
 }
 
 /**
@@ -44,6 +44,6 @@ export function buildRowsForSharedIpRemovedFromPlaybook(
   const holder = keepalivedSetups.find(({ hasIpNow }) => hasIpNow)
   const { ip } = holder ?? keepalivedSetups[0] ?? {}
   if (ip === undefined) return []
-  const detail = `${holder?.host ?? 'no balancer'} has it; it has left the playbook, and apply --prune removes it`
+  const detail = `${holder?.host ?? 'no load balancer'} has the address, which is no longer in the playbook; apply --prune removes it`
   return [{ item: `load balancer: ${ip}`, state: holder ? 'ok' : 'degraded', detail }]
 }

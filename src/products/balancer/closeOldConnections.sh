@@ -4,7 +4,7 @@
 # Arguments: SERVICE SECONDS ADDRESS:PORT…
 set -u
 service=$1 left=$2; shift 2
-command -v ss >/dev/null || { echo 'runbook: there is no ss (package iproute2) to see connections with' >&2; exit 3; }
+command -v ss >/dev/null || { echo 'runbook: cannot list connections, because ss is not installed (package iproute2)' >&2; exit 3; }
 count_open() {
   n=0
   for at in "$@"; do
@@ -17,7 +17,7 @@ old() {
   now=
   if [ "$service" = haproxy ]; then
     now=$(echo 'show info' | socat -t5 - UNIX-CONNECT:@haproxyPaths.socket@ | sed -n 's/^Pid: *//p')
-    [ -n "$now" ] || { echo 'runbook: HAProxy does not say which of its processes is the new one' >&2; return 1; }
+    [ -n "$now" ] || { echo 'runbook: cannot tell which HAProxy process has the new configuration' >&2; return 1; }
   fi
   for status in $(grep -ls "^PPid:[[:space:]]*$main\$" /proc/[0-9]*/status); do
     pid=${status#/proc/}; pid=${pid%/status}
@@ -29,10 +29,10 @@ old() {
 while count_open "$@"; [ "$n" -gt 0 ] && [ "$left" -gt 0 ]; do sleep 1; left=$((left - 1)); done
 [ "$n" -gt 0 ] || exit 0
 pids=$(old) || exit
-echo "runbook: $n connections are still open after the time they had; they are ended"
+echo "runbook: $n connections are still open after the grace period; closing them"
 [ -z "$pids" ] || kill $pids
 left=10
 while count_open "$@"; [ "$n" -gt 0 ]; do
-  [ "$left" -gt 0 ] || { echo "runbook: $n connections still lead there: $*" >&2; exit 1; }
+  [ "$left" -gt 0 ] || { echo "runbook: $n connections to the old servers are still open: $*" >&2; exit 1; }
   sleep 1; left=$((left - 1))
 done

@@ -56,7 +56,7 @@ export function planCutover(context: Context, { from, to, requires }: Cutover): 
     then: needs => {
       const redirectClients = (step: Step): Step => ({
         ...step,
-        title: `Have ${step.host} lead clients to ${newServers.map(({ host }) => host).join(', ')}`,
+        title: `Make ${step.host} send clients to ${newServers.map(({ host }) => host).join(', ')}`,
         requires: [...step.requires, ...requires],
       })
       const changed = planManagedBalancer({ ...context, topology: to, after: needs }, spec).map(step =>
@@ -91,7 +91,7 @@ function buildTestCutoverStep(
     ...stepDefaults,
     id: `loadBalancer.try@${host}`,
     kind: 'loadBalancer.try',
-    title: `See that ${host} takes the new configuration and reaches ${servers.map(server => server.host).join(', ')}`,
+    title: `Check that ${host} accepts the new configuration and reaches ${servers.map(server => server.host).join(', ')}`,
     section,
     host,
     needs,
@@ -125,7 +125,7 @@ function buildCloseOldConnectionsStep(
     ...stepDefaults,
     id: `loadBalancer.finish@${host}`,
     kind: 'loadBalancer.finish',
-    title: `Let connections through ${host} to the servers before end`,
+    title: `Let old connections through ${host} finish`,
     section,
     host,
     needs,

@@ -12,7 +12,7 @@ import { type ProgramName, programNames, balancerPrograms } from './programs.ts'
 const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   name: 'loadBalancer.external',
   about:
-    "Members of args {product} according to the playbook's own `list` command, args {argv}: {host: true}.",
+    "The servers that an external load balancer lists for a product, according to the playbook's `list` command, args {product, argv}: {host: true}.",
   scope: 'cluster',
   probe: args => {
     const { argv, product } = args as { readonly argv: readonly string[]; readonly product: string }

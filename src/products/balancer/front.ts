@@ -62,7 +62,7 @@ export function listSharedAddressProblems(topology: Topology, facts: Facts): rea
   const ofAddress = balancerStatus(topology, facts).filter(
     ({ item, state }) => state === 'degraded' && spec?.address && item.endsWith(spec.address.ip),
   )
-  return ofAddress.map(({ detail }) => ({ text: `the shared address: ${detail}` }))
+  return ofAddress.map(({ detail }) => ({ text: `the shared IP address: ${detail}` }))
 }
 
 export function listBalancerDowntimeQueries(topology: Topology, facts: Facts): readonly DowntimeQuery[] {

@@ -13,7 +13,7 @@ export const haproxyFact: Fact<RuntimeState> = {
   name: 'loadBalancer.haproxy',
   subject: (_, host) => `HAProxy on ${host}`,
   about:
-    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
+    'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. Null if no HAProxy that runbook configured is running.',
   scope: 'cluster',
   isSettled: running =>
     Object.values(running?.servers ?? {}).some(pool => Object.values(pool).includes('drain')),
@@ -21,7 +21,7 @@ export const haproxyFact: Fact<RuntimeState> = {
   reason: (running, host) =>
     running?.restarts === undefined
       ? undefined
-      : `HAProxy on ${host} keeps crashing; journalctl -u haproxy there says why`,
+      : `HAProxy on ${host} keeps crashing; see journalctl -u haproxy there`,
   parse: exit => {
     const restarts = /^Restarts: (\d+)$/m.exec(exit.stdout)?.[1]
     if (restarts !== undefined) return { description: '', servers: {}, restarts: Number(restarts) }

@@ -9,6 +9,6 @@ while :; do
     busy=$((busy + ${n:-0}))
   done
   [ "$busy" -gt 0 ] || exit 0
-  [ "$left" -gt 0 ] || { echo "runbook: $busy sessions still in hand after the time they had; going on" >&2; exit 0; }
+  [ "$left" -gt 0 ] || { echo "runbook: $busy sessions are still open after the grace period; continuing" >&2; exit 0; }
   sleep 1; left=$((left - 1))
 done

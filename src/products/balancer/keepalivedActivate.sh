@@ -21,10 +21,10 @@ if ! ours || ! runs; then
   case $heard in *listened*) ;; *) refuse "could not listen for VRRP on $dev, so the address was left alone" ;; esac
   same=$(printf '%s\n' "$heard" | grep "^heard $id ")
   if [ -n "$same" ] && printf '%s\n' "$same" | grep -qvF " $bytes "; then
-    refuse "another virtual router of this network has the number $id; set loadBalancer.address.routerId to a free one"
+    refuse "VRRP router ID $id is already used in this network; set loadBalancer.address.routerId to a free ID"
   fi
   if [ -z "$same" ] && printf '%s\n' "$heard" | grep -qx 'used yes'; then
-    refuse "somebody has $ip and is not heard here. Another balancer: let IP protocol 112 (VRRP) pass between them. Another machine: take a free address"
+    refuse "another machine has $ip, but no VRRP arrives from it. If it is one of the load balancers, allow IP protocol 112 (VRRP) between them; otherwise choose a free address"
   fi
 fi
 if [ -e "$new" ]; then

@@ -87,7 +87,7 @@ export function planBalancerStart(context: Context, hosts: readonly HostName[]):
     const { mayFollow: _, ...configure } = configureBalancerStep(context, spec, host, [])
     const run = [...activateConfigOps(rendering), ...(spec.kind === 'haproxy' ? [awaitFirstChecksOp] : [])]
     const goal = configLoadedChecks(host, rendering)
-    const title = `Start ${spec.kind} on ${host}, through which the registry checks logins`
+    const title = `Start ${spec.kind} on ${host}, which registry logins need`
     return [installBalancerStep(context, spec, host), { ...configure, title, run, goal }]
   })
   const leaves = listRouteOpenChecks(topology)

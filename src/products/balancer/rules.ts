@@ -30,7 +30,9 @@ function checkBalancerMissing({ ucp, dtr, registry, loadBalancer }: Topology): r
   return products.flatMap(({ product, code, key, noun, count = 0 }) => {
     if (count <= 1 || loadBalancer?.[product] !== undefined) return []
     const frontend = `${product}: { name: ${product}.example.com }`
-    const lack = loadBalancer ? 'its load balancer has no name for them' : 'no load balancer in front of them'
+    const lack = loadBalancer
+      ? 'the load balancer is not configured for them'
+      : 'no load balancer in front of them'
     const help = loadBalancer
       ? `add '${frontend}' under 'loadBalancer'`
       : `add 'loadBalancer: { kind: haproxy, hosts: [lb1], ${frontend} }'`
@@ -82,7 +84,7 @@ function checkCommandPlaceholders(balancer: ExternalSpec): readonly Finding[] {
       return [createFinding('RB0614', path, message, 'add {host} or {address} to the command')]
     }
     if (servesSeveral && !text.includes('{product}')) {
-      const message = `the load balancer serves several products, but its '${verb}' command names none`
+      const message = `the load balancer serves several products, but its '${verb}' command has no {product}`
       return [createFinding('RB0614', path, message, 'add {product} to the command')]
     }
     return []
@@ -97,27 +99,34 @@ function checkBalancerHosts(topology: Topology, balancer: ManagedSpec): readonly
       if (port === undefined) continue
       const service = findServiceUsingPort(topology, host, port)
       if (service === undefined) continue
-      const message = `port ${port} of '${host}' is taken already: ${service}`
-      const help = 'put the balancer on a host of its own, or on another port'
+      const message = `port ${port} of '${host}' is already in use: ${service}`
+      const help = 'put the load balancer on a host of its own, or on another port'
       return [createFinding('RB0602', path, message, help)]
     }
     if (!topology.docker.hosts.includes(host)) return []
-    const message = `'${host}' is a node of the cluster too: if it fails, clients cannot reach the other nodes either`
-    return [createFinding('RB0603', path, message, 'put the balancer on a host of its own')]
+    const message = `the load balancer '${host}' is also a cluster node: if it fails, clients cannot reach the other nodes either`
+    return [createFinding('RB0603', path, message, 'put the load balancer on a host of its own')]
   })
   const isHa =
     (topology.dtr?.replicas.length ?? 0) >= 3 ||
     (topology.ucp?.managers.length ?? 0) >= 3 ||
     (topology.registry?.hosts.length ?? 0) >= 2
   if (balancer.hosts.length === 1 && isHa) {
-    const message = 'only one balancer host: if it is lost, nothing can be reached'
-    const help = 'list two balancer hosts, with a shared IP address or DNS in front of them'
+    const message = 'there is only one load balancer: if it fails, clients cannot reach the cluster'
+    const help = 'list two load balancer hosts, with a shared IP address or DNS in front of them'
     findings.push(createFinding('RB0615', ['loadBalancer', 'hosts'], message, help))
   }
   const { label, runtime } = balancerPrograms[balancer.kind]
   if (!runtime) {
     const message = `${label} keeps sending clients to servers that accept connections but are unhealthy`
-    findings.push(createFinding('RB0613', ['loadBalancer', 'kind'], message, 'haproxy asks each member'))
+    findings.push(
+      createFinding(
+        'RB0613',
+        ['loadBalancer', 'kind'],
+        message,
+        'use haproxy, which checks the health of each server',
+      ),
+    )
   }
   return findings
 }

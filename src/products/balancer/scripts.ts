@@ -16,7 +16,7 @@ export const replaceServiceScript = `old=$1; shift
 systemctl stop "$old" || exit
 if "$@"; then exec systemctl disable "$old"; fi
 systemctl start "$old"
-echo "runbook: $old serves again" >&2
+echo "runbook: the switch failed, so $old was started again" >&2
 exit 1`
 
 export const haproxySetStateScript = embedScript('products/balancer/haproxySetState.sh', { haproxyPaths })
@@ -33,6 +33,6 @@ export const reachRegistriesScript = `set -u
 bad=0
 for at in "$@"; do
   code=$(curl -sS -k --max-time 10 -o /dev/null -w '%{http_code}' "https://$at/v2/" 2>&1)
-  case $code in 200|401) ;; *) bad=1; echo "runbook: $at does not answer this host as a registry: $code" >&2 ;; esac
+  case $code in 200|401) ;; *) bad=1; echo "runbook: this host cannot reach a registry at $at: $code" >&2 ;; esac
 done
 exit "$bad"`

@@ -15,7 +15,7 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
     return allPools.filter(isMainPool).map(pool => {
       const row = { item: `load balancer: ${pool.product}`, host: spec.host }
       const members = lookUpAnswer(externalMembersQuery(spec, pool.product), facts)
-      if (!members) return { ...row, state: 'unknown', detail: 'its list command could not be asked' }
+      if (!members) return { ...row, state: 'unknown', detail: "the playbook's 'list' command failed" }
       const missing = pool.servers.filter(server => !members[server.host]).map(server => server.host)
       return missing.length === 0
         ? { ...row, state: 'ok', detail: `${pool.servers.length} members` }
@@ -30,7 +30,7 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
     const row = { item: `load balancer: ${spec.kind}`, host }
     if (loadedConfig === undefined) return [{ ...row, state: 'unknown', detail: 'could not tell' }]
     if (loadedConfig === null)
-      return [{ ...row, state: 'absent', detail: 'not configured by us, or not running' }]
+      return [{ ...row, state: 'absent', detail: 'not configured by runbook, or not running' }]
     const { runtime } = balancerPrograms[spec.kind]
     if (!runtime) return [{ ...row, state: 'ok', detail: loadedConfig.description }]
     const servers = readServerStates(runtime, host, facts)

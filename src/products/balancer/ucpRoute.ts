@@ -17,7 +17,7 @@ export const OBSTACLES = {
   'hosts-file': "is in /etc/hosts, which DTR's containers do not read, and could not be confirmed in DNS",
   unreachable: 'accepts no connection',
   unhealthy: 'leads to no healthy manager',
-  untrusted: "answers with a certificate that lacks this name or is not from UCP's CA",
+  untrusted: "serves a certificate that is not for this name or not from UCP's CA",
 } as const
 
 export type Obstacle = keyof typeof OBSTACLES
@@ -29,7 +29,7 @@ export const routeFact: Fact<{ readonly open: boolean; readonly result: Obstacle
   subject: (args, host) => `UCP at ${requireStringArg(args, 'address')}, seen from ${host}`,
   reason: (route, host) =>
     route && route.result !== 'open' ? `on ${host}, the name ${OBSTACLES[route.result]}` : undefined,
-  about: `Whether containers on a host can use UCP's balanced name, args {address}: {open, result}. result: open, ${Object.keys(OBSTACLES).join(', ')}.`,
+  about: `Whether containers on a host can reach UCP through its load balancer, args {address}: {open, result}. result: open, ${Object.keys(OBSTACLES).join(', ')}.`,
   scope: 'cluster',
   picks: { result: 'head -n 1' },
   probe(args) {
@@ -50,7 +50,8 @@ export const routeFact: Fact<{ readonly open: boolean; readonly result: Obstacle
  */
 export const routeCaFact: Fact<{ readonly pem: string }> = {
   name: 'dtr.routeca',
-  about: 'The CA of the UCP that answers at the balanced name, args {address}: null or {pem}. Not secret.',
+  about:
+    'The CA of the UCP that answers through the load balancer, args {address}: null or {pem}. Not secret.',
   scope: 'cluster',
   volatile: true,
   probe: args => routeFact.probe(args),

@@ -5,7 +5,7 @@ cluster=$1 original=$2 barred=$3 allowed=$4 downloads=$5
 home=/var/lib/runbook/copy units=/etc/systemd/system
 [ ! -e $units/runbook-cut-off-refresh.service ] || systemctl stop runbook-cut-off-refresh.service || exit
 for one in $barred; do
-  [ -n "$(resolve "$one")" ] || echo "runbook: $one has no address here, so no rule keeps this host from it" >&2
+  [ -n "$(resolve "$one")" ] || echo "runbook: $one does not resolve on this host, so no firewall rule blocks it" >&2
 done
 # The original's names are resolved only now, since they may be given to the copy one day.
 rm -rf $home/seen && mkdir -p $home/seen &&

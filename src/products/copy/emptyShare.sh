@@ -6,5 +6,5 @@ source=$(printf '%s\n' "$usage" | awk 'NR == 2 { print $1 }')
 case $source in *:* | //*) ;; *) exit 0 ;; esac
 first=$(find "$folder/" -mindepth 1 ! -name lost+found -print -quit) || exit
 [ -n "$first" ] || exit 0
-echo "runbook: $folder was empty when the plan was made, but is now the share $source, which has files that may be the original's. Unmount it, and take the step that mounts it out of the copy's playbook" >&2
+echo "runbook: $folder was empty when the plan was made, but is now the share $source, whose files may belong to the original cluster. Unmount it, and remove the step that mounts it from this playbook" >&2
 exit 3

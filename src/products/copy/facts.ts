@@ -28,7 +28,7 @@ type CopyHost = { readonly [key in (typeof KEYS)[number]]: readonly string[] }
 export const copyHostFact: Fact<CopyHost> = {
   name: 'copy.host',
   about:
-    "Whose a host is, before it gets a copy of another cluster. Lists of: its {address}es, each {name} with an address of it, the {unresolved} names, the {cluster}s of its records, a drill's {claim}, the set of an {unfinished} copy, its swarm's managers as {peer}, what it {holds} that no drill has made, and the programs that it {lacks}.",
+    "Checks whether a host is already in use, before another cluster's backup is restored onto it. Lists the host's IP addresses {address}, the names that resolve to it {name} or do not resolve {unresolved}, the clusters in its records {cluster}, a drill's reservation {claim}, an unfinished restore {unfinished}, its swarm's managers {peer}, data that no drill created {holds}, and missing programs {lacks}.",
   scope: 'host',
   volatile: true,
   probe(args) {
@@ -46,7 +46,7 @@ export const copyHostFact: Fact<CopyHost> = {
 
 export const cutOffFact: Fact<boolean> = {
   name: 'copy.cutOff',
-  about: 'Whether a host is cut off, as the copy of another cluster.',
+  about: 'Whether a host of a restored cluster is isolated from the original cluster.',
   scope: 'host',
   probe: () => fileFact.probe({ path: CUT_OFF_UNIT }),
   parse(exit) {

@@ -7,7 +7,7 @@ require_dropped() { # CHAIN WHO COMMAND…
   chain=$1 who=$2 before=$(count_dropped "$1")
   shift 2
   "$@" --silent --noproxy '*' --max-time 1
-  [ "$(count_dropped "$chain")" -gt "$before" ] || { echo "runbook: the copy is not cut off: a request of $who was not dropped. See 'iptables -t mangle -S'" >&2; exit 3; }
+  [ "$(count_dropped "$chain")" -gt "$before" ] || { echo "runbook: the restored cluster is not isolated: a test request from $who was not dropped. See 'iptables -t mangle -S'" >&2; exit 3; }
 }
 remove
 trap remove EXIT

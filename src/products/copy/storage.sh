@@ -10,7 +10,7 @@ for marker in .runbook-*.*; do
 done
 claim=.drill-$cluster
 if [ "$action" = claim ]; then
-  [ -e "$claim" ] || ! printf '%s\n' "$names" | grep -qx docker || fail 'has images that no drill has put there. Give the copy an empty storage'
+  [ -e "$claim" ] || ! printf '%s\n' "$names" | grep -qx docker || fail 'has images that are not from a drill. Use an empty storage for the restored cluster'
   as_owner . touch "$claim"
 elif [ -e "$claim" ]; then
   as_owner . rm -rf docker .runbook-* || exit

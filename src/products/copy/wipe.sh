@@ -2,7 +2,7 @@
 cluster=$1 spool=$2
 shift 2
 . ./holdings.sh
-[ "$claimant" = "$cluster" ] || fail "no drill of $cluster has claimed this host, so nothing is deleted"
+[ "$claimant" = "$cluster" ] || fail "no drill of $cluster has reserved this host, so nothing is deleted"
 list_remains() {
   docker info --format '{{.Swarm.LocalNodeState}}' | grep -qx inactive || echo swarm
   docker ps --all --quiet && docker volume ls --quiet || echo unknown
@@ -35,7 +35,7 @@ if has_engine; then
 fi
 for folder; do
   [ -d "$folder" ] || continue
-  is_claimed "$folder" || fail "$folder is not the folder that the drill has found empty, and stays as it is"
+  is_claimed "$folder" || fail "$folder is not the empty folder that the drill reserved, so it is not wiped"
   find "$folder/" -xdev -mindepth 1 ! -name lost+found -delete || exit
 done
 cd /var/lib/runbook && rm -rf "${spool:?}"/restore-* backups stacks restored-folders "applied.$cluster.json" "lost-images.$cluster.json"

@@ -7,7 +7,7 @@ strict=$1; shift
 undo=@CLOSED_FILE@
 give_up() {
   [ -n "$strict" ] || exit 0
-  fail "clients cannot be kept away from $name during the load, because $*. Stop them, accept @CLIENTS_NOT_KEPT_OUT@, and restore again"
+  fail "cannot block the clients of $name during the load, because $*. Stop the clients, accept @CLIENTS_NOT_KEPT_OUT@, and restore again"
 }
 # Each rule is noted before it is added, so that an interruption leaves none that the file lacks.
 add_rule() {

@@ -37,7 +37,7 @@ for position do
 done
 [ "$first" = "$own" ] && ! systemctl is-active --quiet $units || exit 0
 echo "this member of $name starts first"
-run "$bootstrap" </dev/null || fail "'bootstrap' of $name has failed"`,
+run "$bootstrap" </dev/null || fail "the 'bootstrap' command of $name failed"`,
   /**
    * Adds this member to the cluster, unless the service already lists it. Arguments: the user's `members.add` command or '', this
    * member's name in the service's member list or '-' if it is not listed, and the address of a healthy member.
@@ -47,14 +47,14 @@ run "$bootstrap" </dev/null || fail "'bootstrap' of $name has failed"`,
 [ -n "$1" ] || { stop_units; exit; }
 set_aside
 export PEER="$3"
-run "$1" </dev/null >/dev/null || fail "'members.add' of $name has failed"`,
+run "$1" </dev/null >/dev/null || fail "the 'members.add' command of $name failed"`,
   /**
    * Removes a member from the cluster. Arguments: the user's `members.remove` command, and the member's name in the service's
    * member list, or '-' if it is no longer listed.
    */
   remove: `[ "$2" != - ] || exit 0
 export MEMBER="$2"
-run "$1" </dev/null >/dev/null || fail "'members.remove' of $name has failed"`,
+run "$1" </dev/null >/dev/null || fail "the 'members.remove' command of $name failed"`,
 }
 
 const DISCARD_SIMULATOR_ARG = 'shift'

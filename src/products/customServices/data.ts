@@ -67,7 +67,7 @@ echo "count $files" >&2`,
 trap 'rm -rf "$scratch"' EXIT; trap 'exit 1' HUP INT PIPE TERM
 [ -z "$3" ] || count "$3"
 export DUMP="$scratch/dump"
-case $2 in *'$DUMP'* | *'\${DUMP}'*) run "$2" >&2 && cat "$DUMP" ;; *) run "$2" ;; esac </dev/null || fail "'dump' of $name has failed"
+case $2 in *'$DUMP'* | *'\${DUMP}'*) run "$2" >&2 && cat "$DUMP" ;; *) run "$2" ;; esac </dev/null || fail "the 'dump' command of $name failed"
 [ -z "$3" ] || echo "count $rows" >&2`,
   /** Argument: the restore's id. */
   clear: `note "$1" begun || exit
@@ -77,7 +77,7 @@ note "$1" cleared`,
   close: embedScript('products/customServices/closePorts.sh', { CLOSED_FILE, CLIENTS_NOT_KEPT_OUT }),
   open: OPEN_PORTS,
   /** Argument: `reset`. */
-  reset: `run "$1" </dev/null >/dev/null || fail "'reset' of $name has failed"`,
+  reset: `run "$1" </dev/null >/dev/null || fail "the 'reset' command of $name failed"`,
   /**
    * Restores the data from a downloaded file. When tar extracts an archive, it sets file owners by name, not by numeric id.
    * Arguments: the id of the restore, the file, the user's `load` command or '' if the file is a tar archive, and 'live' to load
@@ -85,7 +85,7 @@ note "$1" cleared`,
    */
   load: `[ -z "$folder" ] || [ -n "$4" ] || set_aside
 export DUMP="$2"
-if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "'load' of $name has failed"
+if [ -n "$3" ]; then run "$3" <"$2" >/dev/null || fail "the 'load' command of $name failed"
 else mkdir -p "$folder" && tar --extract --file "$2" --directory "$folder" --same-permissions --xattrs --xattrs-include='*' || exit; fi
 sync; note "$1" loaded && rm -f "$2"`,
   /**
@@ -99,8 +99,8 @@ for _ in $(seq 20); do systemctl is-active $units | grep -qx inactive || break; 
    * A busy service changes between counting and dumping, so this fails only if more than half of the rows are missing.
    */
   count: `count "$1"
-[ $((rows * 2)) -ge "$2" ] || fail "'count' of $name says $rows after the load, and the backup had $2"
-echo "$name: 'count' says $rows; the backup had $2"`,
+[ $((rows * 2)) -ge "$2" ] || fail "the 'count' command of $name reports $rows after the load, but the backup had $2"
+echo "$name: 'count' reports $rows; the backup had $2"`,
   /** Argument: the restore's id. */
   finish: `${OPEN_PORTS}
 note "$1" done`,
@@ -142,7 +142,7 @@ type ServiceData = {
 export const dataFact: Fact<ServiceData> = {
   name: 'service.data',
   about:
-    "The data of a declared service on a member, args {service, folder, units}: {isFilled, isClosed, restore: {id, cleared, loaded, done}}. isFilled is true if no folder is declared, and isClosed while a restore keeps clients out. restore is the last one's progress here.",
+    "The state of a service's data on one member, args {service, folder, units}: {isFilled, isClosed, restore: {id, cleared, loaded, done}}. isFilled: the data folder has files, or no folder is declared. isClosed: a restore is blocking clients. restore: the progress of the last restore on this member.",
   scope: 'cluster',
   probe: createScriptProbe(`${SHELL_FUNCTIONS}\n${SCRIPTS.look}`, `${DATA_SCRIPT_PREFIX}look`, [
     'service',

@@ -98,9 +98,14 @@ export function readDeclaredServices(topology: Topology): DeclaredServices {
       const scopes = findScopes(spec)
       if (scopes === undefined) {
         unguarded.push(spec)
-        const message = `the members of ${spec.name} depend on what the hosts say, so nothing guards the service`
+        const message = `runbook cannot protect the quorum of ${spec.name}, because its members depend on facts from the hosts`
         findings.push(
-          createFinding('RB1424', [...getIncludingStepPath(spec), 'uses'], message, "choose them by 'hosts'"),
+          createFinding(
+            'RB1424',
+            [...getIncludingStepPath(spec), 'uses'],
+            message,
+            "select the members with 'hosts'",
+          ),
         )
         return []
       }
@@ -233,7 +238,7 @@ function groupMembers(
 function reportExpressionError({ name, path }: CustomServiceSpec, error: unknown): Finding {
   if (error instanceof UndecidedError) {
     const message = `the commands of ${name} cannot depend on 'machine' or 'facts'`
-    return createFinding('RB0904', path, message, 'let the command itself find out')
+    return createFinding('RB0904', path, message, 'make the command look up that value itself')
   }
   if (!(error instanceof StepError)) throw error
   return createFinding(error.code, error.variablePath ?? [...path, ...error.path], error.message, error.help)

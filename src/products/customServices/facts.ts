@@ -51,7 +51,7 @@ function explainUnusableResult(
   if (missingProgram !== undefined) return `calls ${missingProgram}, which was not found`
   if (CANNOT_RUN_EXIT_CODES.includes(exitCode)) return `could not be run (exit code ${exitCode})`
   if (SYNTAX_ERROR.test(output)) return 'has a syntax error'
-  return USAGE.test(output) ? 'printed its usage, or that it does not know an argument' : undefined
+  return USAGE.test(output) ? 'printed a usage message or rejected an argument' : undefined
 }
 
 export function parseCommandResult(
@@ -94,11 +94,11 @@ export function listProbedUserCommands(
 
 /** Describes a member's health as a phrase to put after the service's name, such as 'is stopped'. */
 export function describeHealth(health: Health | null | undefined): string {
-  if (health === undefined) return 'could not be asked'
+  if (health === undefined) return 'could not be queried'
   if (health === null) return 'is not installed: its unit does not exist'
   if (health.unit !== 'running') return health.unit === 'stopped' ? 'is stopped' : 'is still starting'
   if (health.healthy === true) return 'is healthy'
-  const verdict = health.healthy === null ? 'runs, but could not tell its health' : 'runs, but is not healthy'
+  const verdict = health.healthy === null ? 'runs, but its health is unknown' : 'runs, but is not healthy'
   return `${verdict}: 'healthy' ${health.why ?? 'fails'}`
 }
 
@@ -108,7 +108,7 @@ const explainHealth = (health: Health | null, host: string): string =>
 export const healthFact: Fact<Health> = {
   name: 'service.health',
   about:
-    "A member of a declared service, args {service, units, command, env}: null if a unit does not exist, or {unit: 'running'|'starting'|'stopped', healthy, why}. healthy is null if the command could not tell.",
+    "A member of a declared service, args {service, units, command, env}: null if a unit does not exist, or {unit: 'running'|'starting'|'stopped', healthy, why}. healthy is null if the command gave no clear result.",
   scope: 'cluster',
   subject: (args, host) => `${requireStringArg(args, 'service')} on ${host}`,
   reason: explainHealth,
@@ -138,7 +138,7 @@ function explainFailedClientRead(reply: CommandResult | null, host: string): str
 export const commandResultFact: Fact<CommandResult> = {
   name: 'service.reply',
   about:
-    'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command could not tell.',
+    'The result of `leader` or `client.read` of a declared service, args {service, key, units, command, env}: null if a unit does not exist, or {passes, why}. passes is null if the command gave no clear result.',
   scope: 'cluster',
   subject: (args, host) => `a client of ${requireStringArg(args, 'service')} on ${host}`,
   reason: explainFailedClientRead,

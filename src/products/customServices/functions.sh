@@ -9,7 +9,7 @@ is_filled() { [ -d "$folder" ] || return 1; first=$(list -print -quit) || [ -n "
 count() {
   rows=$(run "$1" </dev/null) || warning="'count' has ended with $?"
   rows=$(printf %s "$rows" | tr -d ' \t\r\n')
-  case $rows in '' | *[!0-9]*) fail "'count' of $name has printed no number" ;; esac
+  case $rows in '' | *[!0-9]*) fail "the 'count' command of $name printed no number" ;; esac
   [ -z "$warning" ] || echo "warning[@COUNT_FAILED@] service $name may have more than $rows rows: $warning" >&2
 }
 is_in_state() { systemctl is-active $2 | grep -qx "$1"; }
@@ -28,5 +28,5 @@ set_aside() {
   stop_units
   is_filled || return 0
   aside=$(mktemp -d "$folder.before-$(date -u +%Y%m%dT%H%M%SZ)-XXX") && list -exec mv -t "$aside" {} + || exit
-  echo "what $folder had is now in $aside"
+  echo "moved the old contents of $folder to $aside"
 }

@@ -35,7 +35,7 @@ echo "$id"
 /** The id must be $4. */
 const RECORD_CLUSTER_ID_SCRIPT = `${READ_ID}
 case $id in
-${ID_OF_EMPTY_MEMBER} | ${UNKNOWN_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
+${ID_OF_EMPTY_MEMBER} | ${UNKNOWN_ID}) echo "the 'identity' command of $2 fails or prints nothing on this member" >&2; exit 1 ;;
 "$4") mkdir -p ${NOTES_DIR} && echo "$id $(date +%s)" >"$note.new" && sync "$note.new" && mv "$note.new" "$note" ;;
 *) echo "this member of $2 belongs to another cluster than the others" >&2; exit 1 ;;
 esac`
@@ -64,12 +64,12 @@ function buildScriptCallThatReadsClusterId(
 export const identityFact: Fact<Identity> = {
   name: 'service.identity',
   about:
-    "The cluster of a declared service's member, args {service, command, env}: {id, hasId, isNoted, note: {id, seconds}}. id is a digest of the command's output, 'none' if that is empty, or 'untold' if the command fails.",
+    "The id of the cluster that a service's member belongs to, args {service, command, env}: {id, hasId, isNoted, note: {id, seconds}}. id is a digest of the command's output, 'none' if that is empty, or 'untold' if the command fails.",
   scope: 'cluster',
   subject: (args, host) => `the identity of ${requireStringArg(args, 'service')} on ${host}`,
   reason: (identity, host) =>
     identity?.hasId === false
-      ? `'identity' fails on ${host}, or prints nothing`
+      ? `the 'identity' command fails or prints nothing on ${host}`
       : `the member on ${host} belongs to another cluster than the others`,
   verifiesStepSuccess: true,
   probe: args => buildScriptCallThatReadsClusterId(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),

@@ -16,20 +16,20 @@ isolate() {
   fi
   { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null || :
 }
-isolate || { echo "runbook: the trial of $name cannot be kept apart from the live member" >&2; exit 1; }
+isolate || { echo "runbook: the test restore of $name cannot be isolated from the live service" >&2; exit 1; }
 export DUMP=/tmp/dump
 began=$(date +%s)
 quote_error() { { grep -aiE -m 1 'error|fatal|denied' /tmp/said || tail -n 1 /tmp/said; } | cut -c 1-400; }
 start_server() {
   timeout -k 1 "$seconds" sh -c "$trial" </dev/null >/tmp/said 2>&1 && return
-  echo "runbook: 'trial' of $name has ended with $?: $(quote_error)" >&2
+  echo "runbook: the 'trial' command of $name exited with $?: $(quote_error)" >&2
   exit "$1"
 }
 [ -z "$live" ] || start_server 1
 run "$load" <"$DUMP" >/dev/null 2>/tmp/said || fail "'load' of $name has failed: $(quote_error)"
 [ -n "$live" ] || start_server 3
 count "$count"
-[ $((rows * 2)) -ge "$expected" ] || fail "'count' of $name says $rows after the load, and the backup had $expected"
+[ $((rows * 2)) -ge "$expected" ] || fail "the 'count' command of $name reports $rows after the load, but the backup had $expected"
 if [ $((rows * 10)) -lt $((expected * 9)) ]; then
   warning="the backup had $expected"
   echo "warning[@COPY_HAS_LESS@] service $name has $rows rows after the load, and $warning" >&2

@@ -7,7 +7,7 @@ leaves_state activating "$units"
 if systemctl is-active --quiet $units && timeout -k 1 @COMMAND_TIMEOUT_SECONDS@ sh -c "$healthy_command" </dev/null >/dev/null 2>&1; then position=healthy
 else
   stop_units
-  position=$(run "$position_command" </dev/null) || fail "'position' of $name has failed, so no member was started"
+  position=$(run "$position_command" </dev/null) || fail "the 'position' command of $name failed, so no member was started"
   position=$(printf %s "$position" | tr -d ' \t\r\n')
   case $position in
   '') position=empty

@@ -10,8 +10,8 @@ export function checkCustomServices(topology: Topology): readonly Finding[] {
   return [
     ...findings,
     ...leftOut.map(({ name, path }) => {
-      const message = `no backup has the data of service ${name}, since its members depend on what the hosts say`
-      return createFinding('RB0526', path, message, "choose them by 'hosts'")
+      const message = `the data of service ${name} is not backed up, because its members depend on facts from the hosts`
+      return createFinding('RB0526', path, message, "select the members with 'hosts'")
     }),
     ...services.flatMap(service => [...checkService(service, services), ...checkData(service)]),
   ]
@@ -44,9 +44,9 @@ function checkData({ name, path, data, members }: CustomService): readonly Findi
     return refuse('does not say how it is backed up', "write 'copy', 'dump', 'elsewhere' or 'disposable'")
   const strayKey = Object.keys(data).find(key => key !== method && !options.includes(key))
   if (strayKey !== undefined)
-    return refuse(`has '${method}', which does not go with '${strayKey}'`, 'delete one of them')
+    return refuse(`has '${method}', which cannot be combined with '${strayKey}'`, 'delete one of them')
   if (method === 'dump' && data.load === undefined)
-    return refuse('could be dumped, and never restored', "add 'load'")
+    return refuse('has no command to restore its dump', "add 'load'")
   if (data.live && data.folder === undefined) return refuse("has 'live' without 'folder'", "add 'folder'")
   if (data.reset !== undefined && !data.live) return refuse("has 'reset' without 'live'", "add 'live: true'")
   if (data.trial !== undefined && (data.folder === undefined || data.count === undefined))
@@ -55,7 +55,7 @@ function checkData({ name, path, data, members }: CustomService): readonly Findi
     .map(getDataFolder)
     .find(folder => folder !== undefined && !isSafeToEmpty(folder))
   if (unsafeFolder === undefined) return []
-  const help = `name a folder of its own, without a final slash, such as /var/lib/${name}`
+  const help = `use a dedicated folder, without a trailing slash, such as /var/lib/${name}`
   return refuse(`names '${unsafeFolder}', which a restore would empty`, help)
 }
 
@@ -74,7 +74,7 @@ function checkService(service: CustomService, allServices: readonly CustomServic
       createFinding('RB1420', path, `two services are called ${name}`, 'declare it once, for all its hosts'),
     ]
   if (handOver !== undefined && leader === undefined) {
-    const message = `nothing tells on which member of ${name} 'handOver' is to run`
+    const message = `runbook cannot tell which member of ${name} is the leader, on which 'handOver' must run`
     return [createFinding('RB1420', [...path, 'handOver'], message, "add 'leader'")]
   }
   const [key, companion] =
@@ -84,12 +84,12 @@ function checkService(service: CustomService, allServices: readonly CustomServic
     return [createFinding('RB1420', [...path, ...key.split('.')], message, `add '${companion}'`)]
   }
   if (needed > members.length) {
-    const message = `${name} needs ${needed} members, and has ${members.length}`
+    const message = `${name} needs ${needed} members, but has ${members.length}`
     return [createFinding('RB1420', [...path, 'needs'], message, "add hosts, or lower 'needs'")]
   }
   const hasSpareMember = needed < members.length
   const isSingleServer = needed === 1
   if (hasSpareMember || isSingleServer) return []
-  const message = `${name} needs all its ${needed} members, so each restart costs its quorum`
+  const message = `${name} needs all its ${needed} members, so it loses its quorum at every restart`
   return [createFinding('RB1421', path, message, "add a member, or lower 'needs'")]
 }

@@ -26,7 +26,7 @@ const SCRIPTS = {
   /** Further argument: the dump's megabytes. */
   prepare: `${SHELL_FUNCTIONS}
 ${ROOM}
-[ -d "$folder" ] || fail "$name cannot be tried here, since there is no folder $folder"
+[ -d "$folder" ] || fail "cannot test-restore $name on this host: there is no folder $folder"
 rm -rf "$1" && (umask 077 && mkdir -p "$1/data") && mkdir -m 1777 "$1/tmp" || exit
 chown "$(stat -L -c %u:%g "$folder")" "$1/data" && chmod "$(stat -L -c %a "$folder")" "$1/data" || exit
 size=$(du -sm "$folder/" 2>/dev/null | cut -f 1)

@@ -39,7 +39,7 @@ const isFull = ({ freeMb, freeInodes = Infinity }: FreeSpace): boolean =>
 export const dataRootFact: Fact<FreeSpace> = {
   name: 'docker.room',
   about:
-    "The engine's data folder, or that of its volumes or of containerd if it is fuller, and the room on its disk: {path, freeMb, freeInodes?, sizeMb?}. Used only by `status`.",
+    "The path and free space of Docker's data folder: {path, freeMb, freeInodes?, sizeMb?}. If the folder of the volumes or of containerd is fuller, reports that folder instead. Used only by `status`.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(ROOM_SCRIPT, ROOM_SCRIPT_NAME, []),
@@ -67,7 +67,7 @@ timeout -s KILL 2 ${PRINT_ROOM} "$1" || exit 1`
 export const folderRoomFact: Fact<{ readonly room?: FreeSpace }> = {
   name: 'os.room',
   about:
-    "The room on the disk of args {path}, which may be relative to the engine's data folder: {room}, or {} if the folder cannot be read.",
+    "The free space on the disk of args {path}, which may be relative to the engine's data folder: {room}, or {} if the folder cannot be read.",
   scope: 'host',
   volatile: true,
   probe: createScriptProbe(FOLDER_ROOM_SCRIPT, 'runbook-folder-room', ['path']),

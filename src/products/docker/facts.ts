@@ -23,6 +23,7 @@ export type Engine = {
 export const engineFact: Fact<Engine> = {
   name: 'docker.engine',
   subject: (_, host) => `Docker Engine on ${host}`,
+  reason: engine => (engine?.running === false ? 'it is not running' : undefined),
   about:
     "The engine: null if it is not installed, else {version, running, asWanted}. args {wanted}: a version; '19.03' matches any 19.03.x.",
   scope: 'host',
@@ -52,6 +53,10 @@ export const engineFact: Fact<Engine> = {
 export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly running: boolean }> = {
   name: 'docker.reached',
   subject: (_, host) => `the new Docker Engine on ${host}`,
+  reason: engine => {
+    if (engine?.running === false) return 'it is not running'
+    return engine?.reached === false ? 'an older version still runs' : undefined
+  },
   about:
     'Whether the engine has version {least} or later: null if it is not installed, else {reached, running}.',
   scope: 'host',
@@ -69,7 +74,8 @@ export const engineMinVersionFact: Fact<{ readonly reached: boolean; readonly ru
 
 export const otherEngineVersionFact: Fact<{ readonly version: string }> = {
   name: 'docker.otherengine',
-  about: 'An engine of another version than args {wanted}: null if there is none, else {version}.',
+  about:
+    'The version of the installed Docker Engine, if it differs from args {wanted}: {version}, else null.',
   scope: 'host',
   probe: args => engineFact.probe(args),
   parse(exit, args) {

@@ -53,7 +53,7 @@ export const LEAVE_STALE_SWARM_SCRIPT = `state=$(docker info --format '{{.Swarm.
 i=0
 while docker node ls >/dev/null 2>&1; do
   i=$((i+1))
-  [ "$i" -lt 13 ] || { echo 'this host is a manager of a swarm that has a leader: nothing is cleared'; exit 0; }
+  [ "$i" -lt 13 ] || { echo 'this host is a manager of a swarm that has a leader, so its swarm state is kept'; exit 0; }
   sleep 5
 done
 [ "$state" = inactive ] || docker swarm leave --force || exit

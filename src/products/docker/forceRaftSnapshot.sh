@@ -41,7 +41,7 @@ docker swarm update --snapshot-interval "$old" >/dev/null || exit
 # An unlock can detach it again.
 for _ in 1 2 3 4 5; do
   if [ "$made" != "$detached" ] || [ "${may_restart:-}" != yes ]; then break; fi
-  echo 'runbook: Docker makes no overlay networks since --force-new-cluster, and is restarted'
+  echo 'runbook: Docker cannot create overlay networks after --force-new-cluster; restarting Docker'
   key=$(command docker swarm unlock-key --quiet 2>&1) ||
     case $key in *'no unlock key is set'*) key= ;; *) printf '%s\n' "$key" >&2; exit 1 ;; esac
   systemctl reset-failed docker 2>/dev/null; systemctl restart docker || exit
@@ -49,7 +49,7 @@ for _ in 1 2 3 4 5; do
   await_leader; make_network
 done
 [ "$made" != "$detached" ] || {
-  echo 'runbook: Docker makes no overlay networks since --force-new-cluster. On this host, run: systemctl restart docker' >&2
+  echo 'runbook: Docker cannot create overlay networks after --force-new-cluster. On this host, run: systemctl restart docker' >&2
   echo 'runbook: that restarts its containers. Unlock the swarm if it has autolock, then resume' >&2; exit 1
 }
 [ "$made" = 0 ] || exit "$made"

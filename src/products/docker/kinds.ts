@@ -4,7 +4,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
   {
     kind: 'docker.install',
     title: 'Install Docker Engine',
-    when: 'A host has no engine, or the plan is made without asking the hosts, and the playbook says where packages come from.',
+    when: "The playbook names a source for Docker's packages, and a host has no Docker Engine. A plan made without querying the hosts also has this step.",
     does: "Adds Docker's package repository, unless the host has it, installs the Docker packages that the playbook names in the version of `docker.version`, and enables the Docker service. Never removes other packages, and never replaces an installed Docker Engine.",
     care: 'Causes no downtime. A rollback leaves the engine installed, since an idle engine is harmless.',
   },
@@ -13,7 +13,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     title: 'Start Docker Engine and enable it at boot',
     when: 'An engine of the wanted version is already installed.',
     does: 'Enables and starts the Docker service, then waits until the engine responds.',
-    care: 'Causes no downtime: a running engine is left alone. On the host of a replica that DTR has dropped, `site-rejoin` and --prune delete that replica in the same step, one host at a time.',
+    care: 'Causes no downtime: a running engine is left alone. If the host has a replica that DTR no longer lists, `site-rejoin` and --prune also delete that replica in this step, one host at a time.',
   },
   {
     kind: 'docker.awake',
@@ -25,7 +25,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
   {
     kind: 'docker.upgrade',
     title: 'Upgrade Docker Engine on one host',
-    when: 'A host has an older engine than the playbook. Managers come first, then workers, then registry hosts.',
+    when: 'A host runs an older Docker Engine than the playbook specifies. Managers are upgraded first, then workers, then registry hosts.',
     does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The packages are fetched first. The host is then drained until the new engine runs, and stays out of the load balancer until its services are healthy again. A DTR host is active again before Docker restarts, and all DTR replicas must be healthy before and after.',
     care: 'Containers on the host are down for several minutes. The engine cannot be downgraded afterwards.',
     interrupts: 'the containers on each host, for several minutes',
@@ -35,25 +35,24 @@ export const dockerStepKinds: readonly KindDoc[] = [
   {
     kind: 'docker.unlock',
     title: 'Unlock the swarm on a manager',
-    when: '`runbook recover ucp-locked` or `swarm-locked`: autolock is on, and the engine of a manager was restarted.',
+    when: 'During `runbook recover ucp-locked` or `swarm-locked`, if autolock is on and Docker was restarted on a manager.',
     does: 'Unlocks a swarm manager with `docker swarm unlock`. The unlock key is read from another running manager. If none is running, the key comes from `unlockKey` in the playbook, or runbook asks you for it.',
     care: 'Causes no downtime. The manager counts towards the quorum again.',
   },
   {
     kind: 'docker.leave',
     title: 'Make a node leave the swarm permanently',
-    when: '`runbook reset`: workers first, then managers one after another.',
+    when: 'During `runbook reset`. Workers leave first, then the managers one at a time.',
     does: "Makes the node leave the swarm with `docker swarm leave --force`. The node is not removed from the swarm's node list, because the whole swarm is being dissolved.",
-    care: 'The swarm is gone, with its services, configs and secrets. The engine is restarted if it keeps port 7946 open.',
-    interrupts:
-      "all services of the swarm, for good, and a host's other containers if its engine must restart",
+    care: 'Destroys the swarm with its services, configs and secrets. If Docker keeps port 7946 open afterwards, it is restarted.',
+    interrupts: 'all swarm services permanently, and other containers if Docker must restart',
   },
   {
     kind: 'docker.refound',
     title: 'Rebuild the swarm from one manager',
-    when: '`runbook recover ucp-quorum-loss`, `swarm-quorum-loss` or `dc-loss`, on the manager that is kept, while no manager sees a leader.',
-    does: 'Re-creates the swarm on one manager with `docker swarm init --force-new-cluster`, if the swarm has no leader. Unless all other managers are unreachable, it first waits 15 seconds for an election. Then creates a temporary network to force a Raft snapshot, so that a restart does not bring the old managers back. If Docker then makes no overlay networks, the engine is restarted under UCP; on a plain swarm, the step asks you to.',
-    care: 'Irreversible: the other managers are removed, and each must be wiped before it can rejoin. The swarm may replace the tasks on this manager. Those on workers keep running.',
+    when: 'During `runbook recover ucp-quorum-loss`, `swarm-quorum-loss` or `dc-loss`, if the swarm has no leader. Runs on the one manager that is kept.',
+    does: 'Re-creates the swarm on one manager with `docker swarm init --force-new-cluster`, if the swarm has no leader. Unless all other managers are unreachable, it first waits 15 seconds for an election. Then creates a temporary network to force a Raft snapshot, so that a restart does not bring the old managers back. If Docker then cannot create overlay networks, it needs a restart. With UCP, the step restarts Docker; on a plain swarm, it asks you to do so.',
+    care: 'Irreversible: the other managers are removed, and each must be wiped before it can rejoin. The swarm may replace the tasks on this manager. Tasks on workers keep running.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md',
       'https://github.com/dockerpac/dr',

@@ -10,7 +10,7 @@ export const nodeMembershipFact: Fact<{
   name: 'docker.membership',
   subject: (_, host) => `the swarm on ${host}`,
   about:
-    'Whether this host is in a swarm as another node than args {id}, and the node ids of the managers that it knows: {isOtherNode, managerIds}.',
+    'Whether this host is in a swarm with a node id other than args {id}, and the node ids of the managers that it knows: {isOtherNode, managerIds}.',
   scope: 'cluster',
   probe: () => swarmStateFact.probe(undefined),
   parse(exit, args) {

@@ -19,3 +19,11 @@ export function classifyNodeState({
   if (state === 'down' || state === 'disconnected' || reachability === 'unreachable') return 'down'
   return state === 'ready' && reachability !== 'unknown' ? 'up' : 'unknown'
 }
+
+/** Explains to the user why a listed node is not up. Returns undefined if it is up. */
+export function explainUnreadyNode(node: Omit<Node, 'hostname'> | null): string | undefined {
+  if (node === null || classifyNodeState(node) === 'up') return undefined
+  if (node.state === 'unknown') return 'the node is not ready yet'
+  if (node.state === 'ready') return 'the other managers cannot reach the node'
+  return `the ${node.role} is listed as ${node.state}`
+}

@@ -24,12 +24,12 @@ function checkHostAddresses(topology: Topology): readonly Finding[] {
     if (earlierHost !== undefined) {
       const help = 'give each host its own address, or delete the duplicate host'
       return [
-        createFinding('RB0331', path, `'${name}' has the address of '${earlierHost}', ${address}`, help),
+        createFinding('RB0331', path, `'${name}' has the same address as '${earlierHost}': ${address}`, help),
       ]
     }
     if (/^[\d.]+$/.test(address) && parseIpv4(address) === undefined) {
       const help = 'use four numbers from 0 to 255, separated by dots'
-      return [createFinding('RB0335', path, `${address} is no IP address`, help)]
+      return [createFinding('RB0335', path, `${address} is not an IP address`, help)]
     }
     const isIpAddress = parseIpv4(address) !== undefined || address.includes(':')
     if (isIpAddress || !docker.hosts.includes(name)) return []
@@ -59,7 +59,7 @@ function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
     full.length * 2 > docker.hosts.length ? docker.hosts.filter(name => !name.includes('.')) : full
   const [example] = minority
   if (example === undefined || minority.length === docker.hosts.length) return duplicates
-  const message = `'${example}' is a ${example.includes('.') ? 'full' : 'short'} name, most nodes have the other kind`
+  const message = `'${example}' is a ${example.includes('.') ? 'full' : 'short'} host name, unlike most other nodes`
   const help = 'use either short or fully qualified names for all nodes'
   return [...duplicates, createFinding('RB0333', ['hosts', example], message, help)]
 }

@@ -20,7 +20,7 @@ const APT_SOURCE_SCRIPT = embedScript('products/docker/addAptSource.sh')
  */
 const DNF_SOURCE_SCRIPT = `"$1" -q -y makecache && exit
 rm -f -- "$2"
-echo "docker.install.source was taken off this host again, because $1 cannot read all its repositories" >&2
+echo "docker.install.source was removed from this host again, because $1 could not read all repositories" >&2
 exit 1`
 
 /**

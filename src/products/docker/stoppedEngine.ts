@@ -27,7 +27,7 @@ export const stoppedEngineFact: Fact<StoppedEngineState> = {
   name: 'docker.asleep',
   subject: (_, host) => `the data folder of Docker Engine on ${host}`,
   about:
-    "What an engine keeps on disk, read while it is off: {readable, member, manager, autolock?, containers: {name: {version, httpsPort}}, peers?, writtenSeconds?}. Containers are those of UCP's controller and of DTR. peers: the managers that it knew. writtenSeconds: when DTR's database was last written there.",
+    "The state that a stopped Docker Engine has on disk: {readable, member, manager, autolock?, containers: {name: {version, httpsPort}}, peers?, writtenSeconds?}. containers: only UCP's controller and DTR. peers: the managers that the engine last knew. writtenSeconds: when DTR's database was last written on this host.",
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', READ_DATA_FOLDER_SCRIPT, 'runbook-docker-asleep'] }),
   parse(exit) {

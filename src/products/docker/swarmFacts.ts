@@ -12,7 +12,7 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
 import { WAKE_ON_NODE_EVENT, getNestedField } from './engineApi.ts'
 import { isNotSwarmManager, isObjectMissing } from '../dockerMessages.ts'
-import { type Node, classifyNodeState } from './nodeState.ts'
+import { type Node, classifyNodeState, explainUnreadyNode } from './nodeState.ts'
 import {
   listConfigNamesViaApi,
   readJoinTokenViaApi,
@@ -64,7 +64,7 @@ export const swarmStateFact: Fact<Swarm> = {
   name: 'docker.swarm',
   subject: (_, host) => `the swarm on ${host}`,
   about:
-    'The swarm as this host knows it: {state, nodeId, nodeAddr, clusterId, manager, worker, quorum, managers}, where state is locked or error also {error}, on managers of a swarm with autolock {autolock: true}, and of one that a restore has made anew {origin}.',
+    "This host's view of the swarm: {state, nodeId, nodeAddr, clusterId, manager, worker, quorum, managers}. Also {error} if the state is locked or error. Managers add {autolock: true} if autolock is on, and {origin} if a restore re-created the swarm.",
   scope: 'cluster',
   picks: {
     nodeAddr: `sed -n 's/.*"NodeAddr":"\\([^"]*\\)".*/\\1/p'`,
@@ -150,8 +150,9 @@ export const nodeListFact: Fact<readonly Node[]> = {
 export const nodesSettledFact: Fact<boolean> = {
   name: 'docker.nodessettled',
   subject: () => 'the nodes of the swarm',
+  reason: isSettled => (isSettled === false ? 'the state of some nodes is still unknown' : undefined),
   about:
-    'True if a manager knows of every node whether it is up or down; null on a host that is not a manager. A new leader knows it once each node has reconnected or missed its heartbeats.',
+    'True if the manager knows the state of every node; null if the host is not a manager. After an election, this is false until each node has reconnected or missed its heartbeats.',
   scope: 'cluster',
   probe: () => LIST_NODES,
   parse(exit) {
@@ -165,6 +166,7 @@ export const nodesSettledFact: Fact<boolean> = {
 export const swarmNodeFact: Fact<Omit<Node, 'hostname'> & { readonly doubles: number }> = {
   name: 'docker.node',
   subject: args => `${formatJsonValue(getProperty(args, 'name'))} in the swarm`,
+  reason: explainUnreadyNode,
   about:
     'One node as a manager sees it, by hostname, args {name}, or by id, args {id}: null or {id, role, state, availability, reachability, leader, doubles}.',
   scope: 'cluster',
@@ -250,11 +252,11 @@ export const joinTokenFact: Fact<{ readonly token: string }> = {
 export const swarmConfigFact: Fact<{ readonly name: string }> = {
   name: 'docker.config',
   about:
-    'A swarm config, args {name}, also one that has a version behind its name (NAME-1), read on a manager: null, or {name}.',
+    'Looks up a swarm config on a manager, args {name}: null, or {name}. A name with a version suffix (NAME-1) also matches.',
   scope: 'cluster',
   isSettled: () => true,
   warningIfUnmet:
-    "warning[RB1153] the swarm has no config with the licence that UCP was given. Look for it in UCP's Admin Settings; each apply uploads it again",
+    "warning[RB1153] runbook cannot confirm that UCP stored the licence, so each apply uploads it again. Check the licence in UCP's Admin Settings",
   probe: args => ({
     argv: ['docker', 'config', 'ls', '--format', '{{.Name}}'],
     shortcut: listConfigNamesViaApi(requireStringArg(args, 'name')),
@@ -288,6 +290,7 @@ export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: b
 export const runningTaskCountFact: Fact<{ readonly running: number }> = {
   name: 'docker.tasks',
   subject: () => 'tasks to leave the node',
+  reason: tasks => (tasks?.running ? `${tasks.running} still running` : undefined),
   about:
     "How many of the swarm's tasks still run on a node, args {id}, read on a manager: {running}. UCP's agents are not counted; a node that is gone has none.",
   scope: 'cluster',

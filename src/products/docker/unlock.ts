@@ -7,8 +7,7 @@ const NO_UNLOCK_KEY = 'no unlock key is set'
 
 export const unlockKeyFact: Fact<{ readonly key: string }> = {
   name: 'docker.unlockkey',
-  about:
-    "The key that unlocks a manager whose engine was restarted, read on a manager at work: {key}, which is '' where autolock is off.",
+  about: "The swarm's unlock key, read on a running manager: {key}. The key is '' if autolock is off.",
   secret: true,
   scope: 'cluster',
   picks: { key: 'cat' },

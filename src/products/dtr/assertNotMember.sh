@@ -7,9 +7,9 @@ code=${answer##*
 [ "$code" = 200 ] || { printf '%s\n' "$answer" | tail -c 400 >&2; exit 22; }
 health=$(printf '%s' "$answer" | tr -d '\n' | grep -oE '"replica_health": *[{]("([^"\\]|\\.)*"|[^"}])*[}]')
 case $health in
-  '' | *'{}') echo 'runbook: the answer of the registry names no replicas' >&2; exit 1 ;;
+  '' | *'{}') echo 'runbook: DTR returned an empty list of replicas' >&2; exit 1 ;;
   *"\"$id\""*)
     echo "runbook: the registry already knows replica $id, and it is not healthy. Bring its host and containers back," >&2
-    echo "runbook: or let runbook resume --replan take it out and join it anew." >&2
+    echo "runbook: or let runbook resume --replan remove the replica and join it again." >&2
     exit 3 ;;
 esac

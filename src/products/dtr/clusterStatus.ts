@@ -40,6 +40,17 @@ export type ClusterStatus = {
   readonly undated?: true
 }
 
+/** Explains to the user what is wrong with DTR's database. Returns undefined if its status shows no general problem. */
+export function explainUnhealthyCluster(status: OrRefused<ClusterStatus> | null): string | undefined {
+  if (status === null) return "nothing listens on DTR's port"
+  const { code, healthy, count, writable, connected, tablesReady } = status
+  if (code !== undefined) return `DTR answers with HTTP ${code}`
+  if (!writable) return 'some tables do not accept writes'
+  if (healthy < count) return `${healthy} of ${count} replicas are healthy`
+  if (!connected) return 'some replicas are not connected'
+  return tablesReady ? undefined : 'some tables are not ready'
+}
+
 const TIME_BODY_AND_STATUS = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/
 
 /**

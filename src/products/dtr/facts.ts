@@ -23,6 +23,7 @@ import { parseWebCertificate, wakeOnPing } from '../ucp/facts.ts'
 import { WEB_CERTIFICATE } from '../ucp/scripts.ts'
 import {
   type ClusterStatus,
+  explainUnhealthyCluster,
   isMemberHealthy,
   type MemberStatus,
   parseClusterStatus,
@@ -79,8 +80,8 @@ export type HelperContainer = {
 export const helperFact: Fact<HelperContainer> = {
   name: 'dtr.helper',
   about:
-    "The bootstrapper's container dtr-phase2 on a host: {running, left, since}. left: it remains from an interrupted run. since: when it was made, if it exists.",
-  subject: (_, host) => `the bootstrapper on ${host}`,
+    "The state of the DTR installer's container dtr-phase2: {running, left, since}. left: the container remains from an interrupted run. since: its creation time, if it exists.",
+  subject: (_, host) => `the DTR installer on ${host}`,
   reason: adviseOnDtrInstallerContainer,
   showsWork: true,
   scope: 'cluster',
@@ -102,9 +103,9 @@ export function adviseOnDtrInstallerContainer(
   const sinceText =
     container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
   if (container?.running === true)
-    return `the container dtr-phase2 has been running there${sinceText}. A few minutes are normal. If \`docker logs dtr-phase2\` shows no new output, it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
+    return `the container dtr-phase2 has been running there${sinceText}. A few minutes are normal. If \`docker logs dtr-phase2\` shows no new output, it is stuck: run \`docker rm --force dtr-phase2\` on ${host}`
   if (container?.left === true)
-    return `the container dtr-phase2 of a finished DTR installer is still there${sinceText}: \`docker rm dtr-phase2\` on ${host} clears it`
+    return `the container dtr-phase2 of a finished DTR installer is still there${sinceText}: run \`docker rm dtr-phase2\` on ${host}`
   return undefined
 }
 
@@ -117,12 +118,14 @@ export const pingFact: Fact<{
 }> = {
   name: 'dtr.ping',
   subject: (_, host) => `DTR on ${host}`,
-  reason: parsed =>
-    parsed === null || parsed.code === 200 || parsed.error === ''
-      ? undefined
-      : `${parsed.code} ${parsed.error}`,
+  reason(ping) {
+    if (ping === null) return 'nothing listens on its port'
+    if (ping.code === 200) return undefined
+    const problem = ping.code === 0 ? 'it does not answer' : `it answers with HTTP ${ping.code}`
+    return ping.error === '' ? problem : `${problem}: ${ping.error}`
+  },
   about:
-    'GET /_ping of the replica itself, args {port}: null if nothing listens, else {code, healthy, database, error}. database: it works, whatever else is at fault.',
+    "GET /_ping of the replica itself, args {port}: null if nothing listens, else {code, healthy, database, error}. database: true if DTR's database works, even if another component fails.",
   scope: 'cluster',
   probe: args => ({
     argv: [
@@ -152,8 +155,9 @@ export const pingFact: Fact<{
 export const startedFact: Fact<{ readonly started: boolean }> = {
   name: 'dtr.started',
   subject: (_, host) => `DTR on ${host}`,
+  reason: answer => (answer?.started ? undefined : 'it does not report its health yet'),
   about:
-    'Whether a replica gives a verdict on its own health, good or bad, args {port}: null if nothing listens, else {started}.',
+    'Whether a replica has started far enough to report its health, good or bad, args {port}: null if nothing listens, else {started}.',
   scope: 'cluster',
   probe: args => pingFact.probe(args),
   parse(exit) {
@@ -174,6 +178,7 @@ const waivesReports = (args: Json | undefined): boolean => getProperty(args, 'wa
 export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
   name: 'dtr.cluster',
   subject: (_, host) => `the DTR database on ${host}`,
+  reason: explainUnhealthyCluster,
   about:
     'The database as a replica reports it over its own loopback, args {port, username, password}: null if nothing listens, {code} if refused, else {members: {id: {ok, fresh, readonly, present, copies}}, ids, count, healthy, even, tablesReady, writable, connected, issues, whole}.',
   scope: 'cluster',
@@ -201,7 +206,7 @@ export const memberFact: Fact<MemberStatus> = {
   name: 'dtr.member',
   subject: args => `replica ${formatJsonValue(getProperty(args, 'id'))} in the DTR database`,
   about:
-    'One member as a replica reports it, args {port, username, password, id}: null if the database does not know the id, else {ok, fresh, readonly, present, copies}. copies: no table lacks a copy on it.',
+    "The status of one replica in DTR's database, args {port, username, password, id}: null if DTR does not list the id, else {ok, fresh, readonly, present, copies}. copies: the replica has a copy of every table.",
   scope: 'cluster',
   probe: args => clusterFact.probe(args),
   parse(exit, args) {
@@ -215,7 +220,7 @@ export const memberFact: Fact<MemberStatus> = {
 export const unhealthyMemberFact: Fact<{ readonly unwell: boolean }> = {
   name: 'dtr.unwell',
   about:
-    'Whether an id is an unhealthy member, args {port, username, password, id}: {unwell}. False for an id that is not a member.',
+    'Whether DTR lists a replica as unhealthy, args {port, username, password, id}: {unwell}. False if DTR does not list the id.',
   scope: 'cluster',
   probe: args => clusterFact.probe(args),
   parse(exit, args) {
@@ -229,7 +234,7 @@ export const unhealthyMemberFact: Fact<{ readonly unwell: boolean }> = {
 export const interruptedRunFact: Fact<{ readonly ours: boolean; readonly left?: string }> = {
   name: 'dtr.mark',
   about:
-    'Whether the parts of an id on a host come from an interrupted run of ours, args {id}: {ours, left}. left: the same as a word, ours or none.',
+    "Whether a replica's leftovers on a host come from an interrupted run of runbook, args {id}: {ours, left}. left: the same answer as text, 'ours' or 'none'.",
   scope: 'cluster',
   picks: { left: 'cat' },
   probe: args => ({ argv: ['sh', '-c', readMarkerScript, 'runbook-dtr-mark', requireStringArg(args, 'id')] }),
@@ -254,8 +259,8 @@ export const incompleteReplicaFact: Fact<{ readonly half: boolean }> = {
 export const versionReachedFact: Fact<{ readonly reached: boolean }> = {
   name: 'dtr.reached',
   subject: (_, host) => `the new version of DTR on ${host}`,
-  about:
-    'Whether the replica of an id on a host has at least a given version, args {id, atLeast}: null or {reached}.',
+  reason: answer => (answer?.reached === false ? 'an older version still runs' : undefined),
+  about: 'Whether a replica runs at least a given DTR version, args {id, atLeast}: null or {reached}.',
   scope: 'cluster',
   probe: () => listReplicasCommand,
   parse(exit, args) {
@@ -294,7 +299,7 @@ export const loginManagerFact: Fact<{
 }> = {
   name: 'dtr.asks',
   about:
-    'Which manager the registry asks about its users, args {port, username, password, managers: {name: address:port}}: null if nothing listens, else {manager, direct}. If the address belongs to none of them, manager is null, direct is false, and `at` is the address.',
+    "The UCP manager at which DTR checks logins, args {port, username, password, managers: {name: address:port}}: null if nothing listens, else {manager, direct}. If DTR uses an address that is not a manager's, manager is null, direct is false, and `at` is that address.",
   scope: 'cluster',
   probe: args => ({
     argv: [
@@ -375,7 +380,7 @@ export const webCertificateFact: Fact<Validity> = {
 export const healthReportsFact: Fact<HealthReports> = {
   name: 'dtr.reports',
   about:
-    'How long ago each member last reported, args as for dtr.cluster: null if nothing listens, else {id: {ageSeconds, says}}.',
+    "The age of each replica's last health report, args as for dtr.cluster: null if nothing listens, else {id: {ageSeconds, says}}.",
   scope: 'cluster',
   volatile: true,
   probe: args => clusterFact.probe(args),

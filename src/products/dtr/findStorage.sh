@@ -3,7 +3,7 @@
 # shellcheck disable=SC2154
 IFS= read -r admin || exit
 settings=$(printf '%s\n' "$admin" | curl -sS -k -f --max-time 20 --config - "https://127.0.0.1:$port/api/v0/admin/settings/registry") ||
-  fail "DTR does not tell its storage settings"
+  fail "DTR did not return its storage settings"
 driver=$(printf '%s' "$settings" | tr -d '\n' | sed -nE 's/.*"(s3|azure|gcs|swift|oss)" *: *\{(("([^"\\]|\\.)*"|[^"}])*)\}.*/\2/p')
 setting() {
   printf '%s\n' "$driver" | sed -nE 's/.*"'"$1"'" *: *("([^"\\]|\\.)*"|true|false).*/\1/p' |

@@ -17,9 +17,9 @@ v=$(printf '%s\n' "$volumes" | grep -E "^dtr-[a-z-]+-$id\$")
 ours=$(find "$mark" -mmin -1440 2>/dev/null)
 if [ -n "$c$v" ]; then
   if [ -z "$ours" ]; then
-    echo "runbook: parts of replica $id are on this host, and no interrupted run explains them:" >&2
+    echo "runbook: this host has leftovers of replica $id that are not from an interrupted run:" >&2
     printf '  %s\n' $c $v >&2
-    echo "runbook: when nothing of it is wanted, remove these containers and volumes, then resume" >&2
+    echo "runbook: if you do not need that replica, remove these containers and volumes, then resume" >&2
     exit 3
   fi
   case "$0 $c" in runbook-dtr-join*) ;; *dtr-nginx-*)
@@ -33,7 +33,7 @@ if [ -n "$c$v" ]; then
       sleep 5
     done
   esac
-  echo "runbook: clearing what an interrupted run left of replica $id"
+  echo "runbook: removing the leftovers of replica $id from an interrupted run"
   [ -z "$c" ] || docker rm --force $c >/dev/null || exit 1
   [ -z "$v" ] || docker volume rm --force $v >/dev/null || exit 1
 fi
@@ -52,12 +52,12 @@ code=$?
 if [ "$code" -ne 0 ] && [ -z "$stopped" ] && [ "$helper_ran" != true ]; then
   docker wait dtr-phase2 2>/dev/null | grep -qx 0 &
   if wait "$!" && docker ps --format '{{.Names}}' | grep -qE "^dtr-[a-z-]+-$id\$"; then
-    echo "runbook: the installer exited with $code, but its helper dtr-phase2 went on and ended well" >&2
+    echo "runbook: the installer exited with $code, but its helper dtr-phase2 continued and succeeded" >&2
     exec docker rm dtr-phase2 >/dev/null
   fi
 fi
 if [ -n "$stopped" ]; then
-  echo 'runbook: ended before its time, and its containers with it' >&2
+  echo 'runbook: the DTR installer was stopped early; removing its containers' >&2
   # shellcheck disable=SC2046 # the file may be missing
   docker rm --force $(cat "$first" 2>/dev/null) dtr-phase2 >/dev/null 2>&1
   exit 143

@@ -24,7 +24,7 @@ export const loginAddressFact: Fact<{
   name: 'dtr.logins',
   subject: (_, host) => `the address at which DTR on ${host} checks logins`,
   about:
-    'Where the registry checks logins, args {port, username, password, wanted}: null if nothing listens, else {at, works, elsewhere}. at: null if it does not say. elsewhere: it names another address than `wanted`, or logins fail with a server error.',
+    'The address at which DTR checks logins, args {port, username, password, wanted}: null if nothing listens, else {at, works, elsewhere}. at: null if DTR does not report the address. elsewhere: the address differs from `wanted`, or logins fail with a server error.',
   scope: 'cluster',
   isSettled: answer => answer?.works === true,
   probe: args => loginManagerFact.probe(args),

@@ -12,7 +12,7 @@ export const LAST_WRITE_PRECISION_SECONDS = 60
 export const databaseWorksFact: Fact<{ readonly works: boolean }> = {
   name: 'dtr.works',
   about:
-    'Whether the registry works, as a replica reports it, args {port, username, password}: {works}. It works if it names its members and every table accepts writes. It does not if nothing listens or the server reports an error; a refused login gives no answer.',
+    'Whether DTR works, according to one replica, args {port, username, password}: {works}. True if DTR lists its replicas and every table accepts writes. False if nothing listens or the server reports an error. If the login is refused, the result is unknown.',
   scope: 'cluster',
   probe: args => clusterFact.probe(args),
   parse(exit, args) {
@@ -34,6 +34,7 @@ const CURL_TIMED_OUT = 28
 export const loginWorksFact: Fact<{ readonly works: boolean }> = {
   name: 'dtr.loginWorks',
   subject: (_, host) => `the login to DTR on ${host}`,
+  reason: answer => (answer?.works ? undefined : 'the login fails, or the database is not writable'),
   about:
     'Whether a replica accepts the login in time and every table accepts writes, args {port, username, password}: {works}.',
   scope: 'cluster',
@@ -48,7 +49,8 @@ export const loginWorksFact: Fact<{ readonly works: boolean }> = {
 /** Whether a DTR replica can reach a majority of the database servers, according to its health check. */
 export const majorityFact: Fact<{ readonly seen: boolean }> = {
   name: 'dtr.majority',
-  subject: (_, host) => `the majority of the DTR database as seen from ${host}`,
+  subject: () => "the quorum of DTR's database",
+  reason: (answer, host) => (answer?.seen ? undefined : `${host} cannot reach a majority of the replicas`),
   about:
     'Whether the replica on this host reaches a majority of the database, by GET /_ping, which needs no login, args {port}: {seen}. False if nothing listens.',
   scope: 'cluster',

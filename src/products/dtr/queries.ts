@@ -166,7 +166,7 @@ export function chooseContactReplica(
   const isMember = ({ id }: ReplicaSpec): boolean =>
     responding.some(other => lookUpAnswer(dtrClusterQuery(dtrTopology, other), facts)?.members?.[id]?.ok)
   const chosen = responding.find(isMember) ?? responding[0] ?? replicas[0]
-  if (!chosen) throw new Error('a registry without replicas')
+  if (!chosen) throw new Error('internal error: DTR has no replicas to query')
   return chosen
 }
 

@@ -10,7 +10,7 @@ why=$(known "$port" "$id" 2>&1)
 code=$?
 [ "$code" -ne 0 ] || exit 0
 if [ "$code" = 3 ] && [ "$left" = ours ]; then
-  echo "runbook: taking out replica $id, whose join broke off"
+  echo "runbook: removing replica $id, whose join was interrupted"
   exec "$@"
 fi
 printf '%s\n' "$why" >&2

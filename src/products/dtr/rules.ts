@@ -27,7 +27,9 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
 
 function checkHasUcp({ ucp }: Topology): readonly Finding[] {
   if (ucp !== undefined) return []
-  return [createFinding('RB0310', ['dtr'], 'DTR needs UCP, which the playbook lacks', "add a 'ucp' section")]
+  return [
+    createFinding('RB0310', ['dtr'], 'DTR needs UCP, which is not in the playbook', "add a 'ucp' section"),
+  ]
 }
 
 function checkReplicaCount(count: number): readonly Finding[] {
@@ -37,22 +39,26 @@ function checkReplicaCount(count: number): readonly Finding[] {
   const reportPoorCount = (code: Code, message: string, help: string) =>
     report(code, message, `${help}. ${ONLY_IF_IT_RUNS}`)
   if (count === 1)
-    return report('RB0316', 'one replica: the registry does not survive its loss', 'three tolerate one lost')
+    return report(
+      'RB0316',
+      'DTR has only one replica, and does not survive its loss',
+      'use 3 replicas to survive the loss of one',
+    )
   if (count === 2)
     return reportPoorCount(
       'RB0311',
-      '2 replicas tolerate 0 lost: each needs the other to write',
+      'with 2 replicas, DTR cannot write if either of them fails',
       'use 1, or 3 (tolerates 1)',
     )
   if (count > 7)
     return reportPoorCount(
       'RB0313',
       `${count} replicas are too many: DTR recommends at most 7`,
-      'use 7 (tolerates 3) or fewer',
+      'use at most 7 replicas, which survive the loss of 3',
     )
   if (count === 0 || count % 2 === 1) return []
   const tolerated = count / 2 - 1
-  const message = `${count} replicas tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`
+  const message = `${count} is an even number of replicas: DTR survives the loss of ${tolerated}, no more than with ${count - 1}`
   const help = `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`
   return reportPoorCount('RB0312', message, help)
 }
@@ -61,7 +67,7 @@ function checkDtrSurvivesSiteLoss(topology: Topology, { replicas }: DtrSpec): re
   const hosts = replicas.map(({ host }) => host)
   const majoritySite = findSiteWhoseLossBreaksQuorum(topology, hosts)
   if (majoritySite === undefined) return []
-  const message = `${majoritySite.count} of ${hosts.length} replicas are in site '${majoritySite.site}': losing that site would lose the majority`
+  const message = `${majoritySite.count} of ${hosts.length} replicas are in site '${majoritySite.site}': if that site fails, DTR loses its quorum`
   return [createFinding('RB0319', ['dtr', 'replicas'], message, 'move replicas to other sites')]
 }
 
@@ -95,8 +101,8 @@ function checkPortConflicts(topology: Topology, { replicas }: DtrSpec): readonly
     const report = (code: Code, key: string, message: string, help: string) =>
       findings.push(createFinding(code, ['dtr', 'replicas', i, key], message, help))
     if (httpPort === httpsPort) {
-      const message = `the replica on '${host}' has HTTP and HTTPS on port ${httpPort}`
-      report('RB0708', 'httpsPort', message, 'change one of the two')
+      const message = `the replica on '${host}' uses both HTTP and HTTPS on port ${httpPort}`
+      report('RB0708', 'httpsPort', message, 'change one of the two ports')
     }
     for (const [key, port] of Object.entries({ httpPort, httpsPort })) {
       if (ucpPorts[port] !== undefined) {
@@ -105,7 +111,7 @@ function checkPortConflicts(topology: Topology, { replicas }: DtrSpec): readonly
       }
       if (interlockPorts.includes(port)) {
         const message = `port ${port} of '${host}' is used by Interlock when layer 7 routing is enabled`
-        report('RB0710', key, message, 'choose another, as 4443')
+        report('RB0710', key, message, 'choose another port, such as 4443')
       }
     }
     return findings
@@ -132,7 +138,7 @@ function checkOverlaySubnet(topology: Topology, { replicas, extraFlags }: DtrSpe
     ...(replicaInSubnet
       ? [`is in use on '${replicaInSubnet.host}' (${addressOf(replicaInSubnet.host)})`]
       : []),
-    ...(podRange && rangesOverlap(subnet, podRange) ? [`overlaps the pods (${podCidr})`] : []),
+    ...(podRange && rangesOverlap(subnet, podRange) ? [`overlaps the pod network (${podCidr})`] : []),
   ]
   const help = 'choose an unused address range for --overlay-subnet'
   return conflicts.map(conflict => createFinding('RB0706', path, `${flag.value} ${conflict}`, help))

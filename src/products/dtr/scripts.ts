@@ -81,13 +81,13 @@ done`
 /** Prints the last log lines of the DTR installer's helper container and removes it. Fails if it still runs. */
 export const removeHelperScript = `set -u
 running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null) || exit 0
-[ "$running" = false ] || { echo "runbook: dtr-phase2 runs: another bootstrapper is at work" >&2; exit 3; }
+[ "$running" = false ] || { echo "runbook: another DTR installer is running (container dtr-phase2)" >&2; exit 3; }
 docker logs --tail 20 dtr-phase2 2>&1
 exec docker rm dtr-phase2`
 
 /** Deletes all DTR containers and volumes on this host. Fails while DTR's installer is running. */
 export const sweepScript = `running=$(docker inspect --format '{{.State.Running}}' dtr-phase2 2>/dev/null)
-[ "$running" != true ] || { echo "runbook: dtr-phase2 runs: a bootstrapper is at work" >&2; exit 3; }
+[ "$running" != true ] || { echo "runbook: a DTR installer is running (container dtr-phase2)" >&2; exit 3; }
 names=$(docker ps --all --format '{{.Names}}') || exit
 for name in $(printf '%s\\n' "$names" | grep -E '^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$'); do docker rm --force "$name" >/dev/null || exit; done
 names=$(docker volume ls --quiet) || exit

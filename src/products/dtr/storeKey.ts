@@ -10,7 +10,7 @@ export const storeKeyScript = embedScript('products/dtr/storeKey.sh')
 export const storeKeyFact: Fact<{ readonly key: string }> = {
   name: 'dtr.storekey',
   about:
-    "Whether the registry uses the playbook's access key for its store, args {port, username, password, key}: null if nothing listens, else {key: same | other | none}; none: it does not say.",
+    "Whether the registry uses the playbook's access key for its store, args {port, username, password, key}: null if nothing listens, else {key: same | other | none}; none: DTR does not report its key.",
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', storeKeyScript, 'runbook-dtr-storekey', requireStringArg(args, 'port')],

@@ -31,7 +31,7 @@ END {
   if (!found) exit 1
   printf "%s", rest
 }') || {
-  echo "runbook: the registry's settings have no 'storage' where it was looked for: nothing was changed" >&2
+  echo "runbook: DTR's settings have no 'storage' in the expected place, so nothing was changed" >&2
   exit 3
 }
 data=$(printf '{"keep_metadata":true,"storage":%s%s}' "$storage" "$rest" | tr -d '\n' | sed 's/[\\"]/\\&/g')

@@ -22,7 +22,7 @@ export type ClosedPort = {
 export const firewallFact: Fact<{ readonly closed: readonly ClosedPort[] }> = {
   name: 'os.firewall',
   about:
-    "The ports of args {from} that the host's nftables or iptables rules certainly close: {closed: [{port, from, by}]}. Sends no packet. Used only for findings.",
+    "The ports of args {from} that the host's nftables or iptables rules certainly close: {closed: [{port, from, by}]}. Sends no packet. Used only for warnings and errors.",
   scope: 'host',
   volatile: true,
   probe(args) {

@@ -23,7 +23,7 @@ export type Zones = {
 export const zonesFact: Fact<Zones> = {
   name: 'os.zones',
   about:
-    "firewalld's zones: null unless it runs, else {routeZone, addresses: [{network, zone}], sources: [{network, zone}]}. Used only for findings.",
+    "firewalld's zones: null unless it runs, else {routeZone, addresses: [{network, zone}], sources: [{network, zone}]}. Used only for warnings and errors.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(PROBE, 'runbook-os-zones', []),

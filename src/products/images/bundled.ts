@@ -2,7 +2,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import { productDisplayNames, type Release } from './release.ts'
 import type { BundledArchive } from '../../playbook/bundleSpec.ts'
 
-export const BUNDLE_HELP = 'run `runbook bundle FILE` where there is internet, and copy the folder here'
+export const BUNDLE_HELP =
+  'run `runbook bundle FILE` on a machine with internet access, and copy the folder here'
 
 export function findBundledArchive(
   { bundle }: Topology,

@@ -11,7 +11,7 @@ export const releaseImagesFact: Fact<{ readonly complete: boolean; readonly miss
   name: 'images.listed',
   subject: (args, host) => `the images of ${requireStringArg(args, 'image')} on ${host}`,
   about:
-    'Whether a host has all images that a bootstrapper lists, args {image}: {complete, missing: [names]}; null if they were never fetched on that host.',
+    'Whether a host has all images that the UCP or DTR installer needs, args {image}: {complete, missing: [names]}; null if they were never fetched on that host.',
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', listScript, 'runbook-images-listed', requireStringArg(args, 'image')],

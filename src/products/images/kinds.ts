@@ -4,7 +4,7 @@ export const imageStepKinds: readonly KindDoc[] = [
   {
     kind: 'images.pull',
     title: 'Pull the UCP or DTR images onto a host',
-    when: 'A host will run a version of UCP or DTR that it does not run yet: before an installation, before a node or replica joins, and for every version on the way of an upgrade.',
+    when: 'A host needs a version of UCP or DTR that it does not run yet: before an installation, before a node or replica joins, and for every version on an upgrade path.',
     does: "Pulls the UCP or DTR installer image, and all images that it needs, on all hosts in parallel. If the playbook's `repository` names your own registry, the images are pulled from there and given the vendor's tags.",
     care: 'Causes no downtime, and runs before any service is stopped. Existing images are not pulled again.',
     sources: [
@@ -26,8 +26,8 @@ export const imageStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'images.ready',
-    title: 'All images are there',
-    when: 'Engines are upgraded, and several hosts get images before.',
+    title: 'Wait until all hosts have their images',
+    when: 'Before Docker Engine upgrades, if several hosts must get images first.',
     does: 'Delays the first Docker Engine upgrade until all hosts have the container images that they need. This step only waits and runs no command.',
     care: 'Costs nothing.',
   },

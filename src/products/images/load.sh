@@ -8,7 +8,7 @@ have() { docker image inspect "$1" >/dev/null 2>&1; }
 sum=$(openssl dgst -sha256 -r <"$archive" 2>/dev/null) || sum=$(sha256sum <"$archive") || exit
 if [ "${sum%% *}" != "$sha256" ]; then
   rm -f -- "$archive"
-  echo "what came is not what was planned (sha256 ${sum%% *}, planned $sha256)" >&2
+  echo "the uploaded archive differs from the plan (sha256 ${sum%% *}, planned $sha256)" >&2
   exit 1
 fi
 docker load --input "$archive"

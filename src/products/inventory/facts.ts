@@ -90,7 +90,7 @@ export function buildImageInventoryCommand(
 const sampleFact: Fact<Inventory | InventoryFailure> = {
   name: 'inventory.sample',
   about:
-    "A few of the users' own tags, pulled from the registry on this host, args {catalog, url, name, username, password, realm, service}: {tags: [{tag, digest, fault}], isWhole}, or {unlisted: why, isDenied}. A pull reads the manifests and the first byte of every layer.",
+    'Test-pulls a few of your own tags from the registry on this host, args {catalog, url, name, username, password, realm, service}: {tags: [{tag, digest, fault}], isWhole}, or {unlisted: why, isDenied}. A test pull reads the manifests and the first byte of every layer.',
   scope: 'cluster',
   volatile: true,
   probe: args => buildImageInventoryCommand(args, 'sample'),
@@ -100,7 +100,7 @@ const sampleFact: Fact<Inventory | InventoryFailure> = {
 const pageFact: Fact<Inventory | InventoryFailure> = {
   name: 'inventory.page',
   about:
-    'The same as inventory.sample for some thousand tags, from the repositories behind args {after}. With {more: repository}, another page follows. With args {repository}, only its tags. With args {folder, uid}, most layers are looked for in that storage.',
+    'Like inventory.sample, but for a page of a few thousand tags, starting after the repository in args {after}. A result with {more: repository} has a next page. With args {repository}, checks only that repository. With args {folder, uid}, checks most layers directly in that storage.',
   scope: 'cluster',
   volatile: true,
   timeoutSeconds: 3600,

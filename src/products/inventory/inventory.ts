@@ -41,7 +41,7 @@ export function parseInventory(text: string): Inventory | InventoryFailure | und
   if (format !== INVENTORY_FORMAT) return undefined
   const hasListingFailed = ending === 'unlisted'
   const isDenied = hasListingFailed && (detail === '401' || detail === '403')
-  if (isDenied) return toFailure(`the playbook's login may not list them (HTTP ${detail})`, isDenied)
+  if (isDenied) return toFailure(`the playbook's login may not list the images (HTTP ${detail})`, isDenied)
   if (hasListingFailed) return toFailure(`the registry ${describeAnswer(detail)}`)
   const tags = lines.flatMap(line => parseTag(line) ?? [])
   const [isWhole, isSample, hasNextPage] = [ending === 'end', ending === 'sampled', ending === 'more']
@@ -143,7 +143,7 @@ export function describeHowTagsWereVerified(usesStorage: boolean): {
   if (!usesStorage) return { claim: 'can be pulled', method: [] }
   const method = [
     'all manifests and one layer of each repository were pulled;',
-    'the other layers were looked for in the storage',
+    'the other layers were checked in the storage',
   ]
   return { claim: 'found with all layers', method }
 }

@@ -44,7 +44,7 @@ export function getLossNotePath(cluster: string): string {
 export const lostImagesNoteFact: Fact<LossNote> = {
   name: 'inventory.loss',
   about:
-    'The note of lost images that this host keeps for the playbook args {name}: null, or {revision, loss: {since, symptom}}. Without `loss`, the loss has ended.',
+    "This host's record of lost images for the playbook args {name}: null, or {revision, loss: {since, symptom}}. A record without `loss` means that the loss has been resolved.",
   scope: 'host',
   volatile: true,
   probe: args =>

@@ -28,7 +28,7 @@ export function checkSampledImagesCanBePulled(topology: Topology, facts: Facts):
   const message = describeFailedSamplePulls(topology, facts)
   if (message === undefined) return []
   const help =
-    'see whether the storage is mounted and has its files; else push these tags again, or delete them'
+    'check that the storage is mounted and has its files. If it does, push these tags again or delete them'
   return [createFinding(IMAGES_LOST, ['storage'], message, help)]
 }
 

@@ -95,7 +95,7 @@ const FIND_NOTE = 'home=$HOME/.runbook; [ ! -O /var/lib/runbook ] || home=/var/l
  */
 export const BROKEN_MARK = 'broken:'
 const formatMeshLine = (port: number): string => `mesh:${port}`
-export const BROKEN_WARNING = 'lacks tasks already, so it is neither moved nor awaited'
+export const BROKEN_WARNING = 'is already missing tasks, so runbook does not move it or wait for it'
 
 const SAVE_BROKEN_SERVICES_SCRIPT = `${FIND_NOTE}
 mkdir -p "$home" && cat >"$note" && sed -n 's/^${BROKEN_MARK}\\(.*\\)/warning[RB1253] service \\1 ${BROKEN_WARNING}/p' "$note"`
@@ -103,7 +103,7 @@ mkdir -p "$home" && cat >"$note" && sed -n 's/^${BROKEN_MARK}\\(.*\\)/warning[RB
 export const nodeTasksFact: Fact<{ readonly lines: string }> = {
   name: 'swarm.nodeTasks',
   about:
-    "The swarm tasks whose containers run on this host: {lines}, each with a task's id, its service and its image. A line `broken:SERVICE` names a service that lacked tasks just before the host's last outage, and `mesh:PORT` a port of the routing mesh that was open then. `listens:HEX` is a TCP port that is open now.",
+    "Lists the swarm tasks that run on this host: {lines}, each with a task's id, service and image. Other lines: `broken:SERVICE` for a service that was missing tasks before the host's last outage, `mesh:PORT` for a routing mesh port that was open then, and `listens:HEX` for a TCP port that is open now.",
   scope: 'host',
   volatile: true,
   probe: () =>
@@ -202,7 +202,7 @@ type ServiceStatus = Swarm['services'][number]
 export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem: string })[]> = {
   name: 'swarm.workloads',
   about:
-    'The services that should have tasks, without jobs, read on a manager: [{name, stack, placement, hasVolume, usesEngineApi, stopsAllToMove, hosts, problem}]; null on a host that is no manager.',
+    'Lists the services that should have running tasks, except jobs: [{name, stack, placement, hasVolume, usesEngineApi, stopsAllToMove, hosts, problem}]; null if the host is not a manager.',
   scope: 'cluster',
   volatile: true,
   flickers: true,
@@ -236,9 +236,9 @@ export const outageFact: Fact<{
   readonly [List in 'short' | 'starting' | 'leaving' | 'constrained']: readonly string[]
 }> = {
   name: 'swarm.outage',
-  subject: args => `the swarm's services around the outage of ${(args as OutageArgs).node}`,
+  subject: args => `the services affected by the outage of ${(args as OutageArgs).node}`,
   about:
-    'The services while args {node} goes down and returns, read on a manager, args {stacks, broken}: null on a host that is no manager, or lists of names {short, starting, leaving, constrained}. short: tasks are missing, or the node, or a port of its routing mesh. starting: the swarm is still bringing tasks or the node back. leaving: tasks are moving off the node. constrained: temporary constraints are left.',
+    'The state of the services while a node goes down and comes back, args {node, stacks, broken}. Returns null if the host is not a manager, or lists of names {short, starting, leaving, constrained}. short: tasks, the node or one of its routing mesh ports are missing. starting: the swarm is still bringing tasks or the node back. leaving: tasks are moving off the node. constrained: temporary constraints remain.',
   scope: 'cluster',
   flickers: true,
   probe: buildListServicesAndTasksCommand,
@@ -265,7 +265,7 @@ export const outageFact: Fact<{
   },
   reason(answer) {
     if (answer?.leaving.length) return `still moving: ${answer.leaving.join(', ')}`
-    return answer?.short.length ? `not running in full: ${answer.short.join(', ')}` : undefined
+    return answer?.short.length ? `not fully running: ${answer.short.join(', ')}` : undefined
   },
 }
 
@@ -302,7 +302,7 @@ function listUpdatesToMoveOrPinTasks(service: ServiceStatus, swarm: Swarm, node:
 }
 
 function listUpdatesToCancelStuckMove(service: ServiceStatus) {
-  const printWarning = `say No other node has started ${service.workload.name}, so its tasks go down with this one`
+  const printWarning = `say No other node has started ${service.workload.name}, so its tasks go down with this node`
   return isStuck(service) ? [formatConstraintsRemoval(service), printWarning] : []
 }
 
@@ -338,7 +338,8 @@ const listOpenMeshPortLines = ({ services }: Swarm): readonly string[] =>
 
 export const outageRequestsFact: Fact<{ readonly lines: string }> = {
   name: 'swarm.outageRequests',
-  about: 'Like `stack.requests`, with the args of `swarm.outage` and {change}.',
+  about:
+    "The requests that change services for a node's outage. Works like `stack.requests`, with the args of `swarm.outage` and {change}.",
   scope: 'cluster',
   volatile: true,
   probe: buildListServicesAndTasksCommand,

@@ -18,7 +18,7 @@ export type Account = { readonly name: string; readonly hasShell: boolean }
 export const accountFact: Fact<Account> = {
   name: 'registry.account',
   about:
-    'The user with the number args {uid}, as which the registry runs: null if there is none, or {name, hasShell}. Used only for findings.',
+    'The account that the registry runs as, args {uid}: null if there is none, or {name, hasShell}. Used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   probe: createScriptProbe('exec getent passwd "$1"', 'runbook-registry-user', ['uid']),

@@ -38,7 +38,7 @@ type ClientResult = { readonly pull: string; readonly push?: string }
 export const clientFact: Fact<ClientResult> = {
   name: 'registry.client',
   about:
-    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check. It sends its login only once it has verified the certificate, by the CA in {authority}, the host's CAs or the member's own certificate. With {anonymous}, it only asks whether the registry answers.",
+    "Tests the registry at args {url} as a client, for `status` only: {pull, push}, each 'ok' or the reason for the failure. Pulls the test image and pushes a fixed 14-byte layer to runbook/check. Logs in only after verifying the certificate against the CA in {authority}, the host's CAs or the registry host's own certificate. With {anonymous}, only checks that the registry answers.",
   scope: 'cluster',
   volatile: true,
   probe(args) {
@@ -67,25 +67,25 @@ const NO_TEST_IMAGE = 'the test image is not in the storage'
 const ONLY_ANSWERS = 'answers; no member could be asked to try a pull'
 const LOGIN_REFUSED = "the playbook's login is refused"
 const UNVERIFIED =
-  "its certificate cannot be verified, so no login was sent. Check that the address leads to this registry, and that 'registry.certificates.ca' or the member has the certificate's CA"
+  "the registry's certificate cannot be verified, so no login was sent. Check that the address leads to this registry, and that the certificate's CA is in 'registry.certificates.ca' or installed on the host"
 
 /** Explanations for the registry's error responses. File system errors appear as errno numbers. */
 const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/"Err":(28|122)\b|no space left|QuotaExceeded|StorageFull/i, STORAGE_FULL],
   [/"Err":30\b/, 'the storage is mounted read-only'],
   [/"Err":(1|13)\b/, "the registry's user may not write to the storage"],
-  [/BLOB_UPLOAD_INVALID/, 'the members disagree on the secret'],
-  [/BLOB_UPLOAD_UNKNOWN/, 'a member does not see the upload that another member has begun'],
+  [/BLOB_UPLOAD_INVALID/, 'the registry hosts have different values of registry.secret'],
+  [/BLOB_UPLOAD_UNKNOWN/, 'a registry host does not see an upload that another host started'],
   [/(MANIFEST|BLOB|NAME)_UNKNOWN/, NO_TEST_IMAGE],
   [/^40[13] (?!no token)/, LOGIN_REFUSED],
-  [/^405/, 'a member is read-only'],
-  [/^503/, 'a member does not reach its storage'],
+  [/^405/, 'a registry host is read-only'],
+  [/^503/, 'a registry host cannot reach its storage'],
   // curl before 7.49 lacks `--connect-to`, which is needed to verify the certificate's host name while
   // connecting to an IP address.
   [/^000 curl: \((51|60|77)\)|option --connect-to/, UNVERIFIED],
   [
     /^000 curl: \((35|52|56)\)/,
-    'the connection is closed at once, as by a balancer without a member that is up',
+    'the connection is closed at once; the load balancer may have no healthy server',
   ],
 ]
 

@@ -16,8 +16,8 @@ export function listContainerRuleFindings({ storage }: Topology, spec: RegistryS
     findings.push(createFinding('RB1009', ['storage', 'kind'], message, 'use 2.8 or S3'))
   }
   if (!versionsAgree) {
-    const message = `the image has registry ${tag}, and 'version' is ${version}`
-    const help = `write version: '${tag}', or another image`
+    const message = `the image contains registry ${tag}, but 'version' is ${version}`
+    const help = `write version: '${tag}', or use another image`
     findings.push(createFinding('RB1010', ['registry', 'image'], message, help))
   }
   if (port < 1024 && uid !== 0) {

@@ -26,7 +26,7 @@ export const memberFact: Fact<Member> = {
   name: 'registry.member',
   subject: (_, host) => `the registry on ${host}`,
   about:
-    'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers by the scheme that the registry has loaded, 0 if nothing. serves: that is 200 or 401.',
+    'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: the registry has loaded its current configuration files. code: the HTTP status of /v2/, or 0 if nothing answers. serves: that status is 200 or 401.',
   scope: 'cluster',
   probe: createScriptProbe(memberScript, 'runbook-registry-member', ['port', 'scheme']),
   parse(exit, args) {
@@ -46,8 +46,8 @@ export const memberFact: Fact<Member> = {
   },
   reason(state, host) {
     if (state === null || state.serves) return undefined
-    if (state.code !== 0) return `it answers ${state.code}: it does not reach its storage`
-    return `it does not answer: journalctl -u docker-registry on ${host} says why`
+    if (state.code !== 0) return `it answers with HTTP ${state.code}, because it cannot reach its storage`
+    return `it does not answer; see journalctl -u docker-registry on ${host}`
   },
 }
 
@@ -55,7 +55,7 @@ export const pulledImageFact: Fact<{ readonly version: string; readonly asWanted
   name: 'registry.pulled',
   subject: (_, host) => `the image of the registry on ${host}`,
   about:
-    'The image that a registry runs from, args {image, version}: null if it is not on the host or has not been looked into, else {version, asWanted}.',
+    'The image that a registry runs from, args {image, version}: null if it is not on the host or has not been inspected, else {version, asWanted}.',
   scope: 'host',
   probe: createScriptProbe(pulledScript, 'runbook-registry-pulled', ['image']),
   parse({ code, stdout }, args) {
@@ -94,7 +94,7 @@ export const testImageFact: Fact<'whole' | 'absent' | 'broken' | 'down'> = {
   name: 'registry.image',
   subject: (_, host) => `the test image on ${host}`,
   about:
-    "The test image of a member as another member gives it, args {port, scheme, manifest, config, username, password, realm, service}: 'whole', 'absent', 'broken', or 'down' if the registry does not answer.",
+    "Pulls one registry host's test image from another host, args {port, scheme, manifest, config, username, password, realm, service}: 'whole', 'absent', 'broken', or 'down' if the registry does not answer.",
   scope: 'cluster',
   probe(args) {
     const script = usesTokenServer(args) ? readByTokenScript : readScript

@@ -55,7 +55,7 @@ function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): reado
     const listing = lookUpAnswer(query, facts)
     if (listing !== undefined && listing?.unreadable === undefined) return []
     const { host } = query
-    const message = `runbook cannot tell whether a former registry host still accepts pushes, because ${host} could not read the marker files in the storage: ${listing?.unreadable ?? 'no answer'}`
+    const message = `runbook cannot tell whether a former registry host still accepts pushes, because ${host} could not read the hosts' test files in the storage: ${listing?.unreadable ?? 'no answer'}`
     const help = `check the storage on ${host} with runbook status FILE, then run runbook collect FILE again`
     return [{ code: 'RB1052', severity: 'error' as const, path: ['storage'], host, message, help }]
   })
@@ -103,7 +103,7 @@ function reportFormerRegistryHost(
     severity,
     path: ['registry', 'hosts'],
     message: `'${host}' is no longer a registry host in the playbook, but its registry may still accept pushes`,
-    help: `${addHostAdvice}run runbook apply FILE to stop the registry on the removed host. If that host no longer exists, delete its marker file .runbook-${topology.name}.${host} from the storage`,
+    help: `${addHostAdvice}run runbook apply FILE to stop the registry on the removed host. If that host no longer exists, delete its test file .runbook-${topology.name}.${host} from the storage`,
   }
 }
 

@@ -10,7 +10,7 @@ END {
     for (i = lines < 20 ? 0 : lines - 20; i < lines; i++) print last[i % 20] | "cat >&2"
     exit code == "" ? 1 : code
   }
-  if (going == "") { print "the collector did not say what it deletes"; exit }
+  if (going == "") { print "the garbage collector did not report what it deletes"; exit }
   print verb " " going " of " (going + staying) " blobs (layers, and parts of deleted images)"
   if (manifests > 0) print verb " " manifests " manifests without a tag"
   for (i = 0; i < listed; i++) print digests[i]

@@ -60,8 +60,8 @@ type Garbage = {
 
 export const garbageFact: Fact<Garbage> = {
   name: 'registry.garbage',
-  subject: (_, host) => `the garbage of the registry on ${host}`,
-  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer, untagged}: {going, all, digests, manifests}. It would delete \`going\` of \`all\` blobs; digests: the first ${MAX_LISTED_BLOBS}. With \`untagged\`, it would also delete that many \`manifests\`, which no tag leads to.`,
+  subject: (_, host) => `the garbage collector's dry run on ${host}`,
+  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer, untagged}: {going, all, digests, manifests}. A real run would delete \`going\` of \`all\` blobs; digests: the first ${MAX_LISTED_BLOBS}. With \`untagged\`, it would also delete that many \`manifests\`, which have no tag.`,
   scope: 'cluster',
   volatile: true,
   probe(args) {
@@ -118,8 +118,8 @@ export function reportKeptManifests(topology: Topology, facts: Facts): readonly 
   const [garbage] = listGarbageQueries(topology, false).map(query => lookUpAnswer(query, facts))
   const [withUntagged] = listUntaggedQueries(topology, facts).map(query => lookUpAnswer(query, facts))
   if (!garbage || !withUntagged?.manifests) return []
-  const message = `${withUntagged.manifests} manifests without a tag stay, and keep ${withUntagged.going - garbage.going} blobs; --untagged would delete them`
-  const help = 'use that flag only if nothing pulls them by digest any more'
+  const message = `${withUntagged.manifests} untagged manifests and their ${withUntagged.going - garbage.going} blobs are kept; --untagged would delete them`
+  const help = 'use --untagged only if nothing pulls these images by digest any more'
   return [createFinding('RB1065', ['registry'], message, help)]
 }
 
@@ -166,7 +166,7 @@ export function reportGarbage(topology: Topology, facts: Facts, untagged: boolea
     const garbage = lookUpAnswer(query, facts)
     // The registry may have been removed by `runbook reset`. A garbage collection would start the registry again, so refuse.
     if (isRegistryRemoved(topology, facts)) {
-      const message = 'no member has the registry, so nothing can be collected'
+      const message = 'no host has the registry installed, so there is no garbage to collect'
       const help = '`runbook status FILE` says what to do'
       return { ...place, code: 'RB1064', severity: 'error', message, help }
     }
@@ -182,7 +182,7 @@ export function reportGarbage(topology: Topology, facts: Facts, untagged: boolea
     }
     if (!garbage) {
       const message = `runbook cannot tell what will be deleted: the collector's dry run failed, or took more than ${DRY_RUN_SECONDS} s`
-      const help = 'the run says what it has deleted'
+      const help = 'the run will report what it deleted'
       return { ...place, code: 'RB1064', severity: 'warning', message, help }
     }
     const { going, all, digests } = garbage

@@ -34,7 +34,7 @@ echo "$auth"`
  */
 const REQUIRE_UPSTREAM = `${DETECT_UPSTREAM_AUTH}
 case $auth,$2 in
-  unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
+  unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this host was not changed" >&2; exit 3 ;;
   basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
 esac
 ${embedScript('products/registry/requireTrustedUpstream.sh')}`
@@ -45,7 +45,7 @@ export const upstreamFact: Fact<{ readonly auth: string }> = {
   name: 'registry.upstream',
   subject: (args, host) => `${requireStringArg(args, 'url')}, seen from ${host}`,
   about:
-    "How the registry at args {url} answers a mirror's host: {auth: 'basic'|'bearer'|'none'|'unreachable'}. Changes by itself, so it is used only for findings.",
+    "The authentication that a mirror's upstream registry asks for, args {url}: {auth: 'basic'|'bearer'|'none'|'unreachable'}. The result can change at any time, so it is used only for warnings and errors.",
   scope: 'cluster',
   volatile: true,
   probe: createScriptProbe(PRINT_UPSTREAM_AUTH, 'runbook-mirror-upstream', ['url']),
@@ -75,7 +75,7 @@ export function listUpstreamFindings(topology: Topology, facts: Facts): readonly
   }
   if (cutOff.length > 0) {
     const message = `${cutOff.join(', ')} cannot reach ${url}, and a mirror does not start without it`
-    findings.push(createFinding('RB1147', path, message, `try there: curl ${url}/v2/`))
+    findings.push(createFinding('RB1147', path, message, `test it on that host with: curl ${url}/v2/`))
   }
   return findings
 }

@@ -17,7 +17,7 @@ export function checkMirrorLogin(spec: RegistrySpec): readonly Finding[] {
     findings.push(createFinding('RB1014', path, message, "add 'testImage' to test a pull, or use registry 3"))
   }
   if (users === undefined && tokenServer === undefined) {
-    const message = `anybody who reaches the mirror can pull the private images of '${login.username}'`
+    const message = `anybody who can reach the mirror can pull the private images of '${login.username}'`
     const help =
       "add under 'registry': users: { ci: env:CI_PASSWORD }. If that login reads only public images, accept RB1015"
     findings.push(createFinding('RB1015', path, message, help))

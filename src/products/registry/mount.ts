@@ -33,7 +33,7 @@ const STALE_SCRIPT = '[ -z "${silent_storage-}" ] && timeout -s KILL 4 stat -f "
 export const staleMountFact: Fact<boolean> = {
   name: 'registry.stale',
   about:
-    'Whether the NFS server refuses the file handle of the mount at args {path}, as after a restore of its export. Only a new mount ends that.',
+    'Whether the NFS mount at args {path} has a stale file handle, for example after its export was restored. Only a remount fixes that.',
   scope: 'host',
   probe: createScriptProbe(STALE_SCRIPT, 'runbook-registry-stale', ['path']),
   parse({ code, stderr }) {

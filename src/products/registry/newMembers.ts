@@ -83,8 +83,8 @@ export function checkNewMembersUseOldStorage(
   const advice = earlier.some(host => spec.hosts.includes(host))
     ? `make ${names} reachable`
     : `keep one of ${names} under 'registry.hosts' for this apply`
-  const message = `the balancers send clients to ${names}, but the storage has no marker of theirs: it is another storage, or was wiped`
-  const help = `${advice}, so that runbook can compare the storages. If the earlier members are gone for good, accept RB1057 ('runbook explain accept' shows how)`
+  const message = `the load balancers send clients to ${names}, but their test files are not in the storage: it is a different storage, or was wiped`
+  const help = `${advice}, so that runbook can compare the storages. If the earlier hosts are permanently lost, accept RB1057 ('runbook explain accept' shows how)`
   return [{ code: STORAGE_LACKS_OLD_MARKERS, severity: 'error', path: ['storage'], message, help }]
 }
 

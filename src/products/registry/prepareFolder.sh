@@ -6,7 +6,7 @@ can() { setpriv --reuid="$uid" --regid="$uid" --clear-groups test -w "$1"; }
 stored=$folder/docker/registry/v2/repositories
 if [ -d "$stored" ]; then
   can "$stored" && exit
-  echo "runbook: the images in $folder belong to user $(stat -c %u "$stored"), and the registry runs as $uid: write 'uid: $(stat -c %u "$stored")' under 'registry', or give them to $uid" >&2
+  echo "runbook: the images in $folder belong to user $(stat -c %u "$stored"), and the registry runs as $uid: write 'uid: $(stat -c %u "$stored")' under 'registry', or chown the images to $uid" >&2
   exit 1
 fi
 can "$folder" && exit

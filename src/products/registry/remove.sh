@@ -6,7 +6,7 @@ cluster=$1
 read -r first <"$own"
 case $first in
   "# Written by runbook for $cluster. "*) ;;
-  *) echo "runbook: the registry on this host is not that of $cluster, and stays as it is: see $own" >&2; exit 3 ;;
+  *) echo "runbook: the registry on this host does not belong to $cluster, so it is not removed: see $own" >&2; exit 3 ;;
 esac
 systemctl stop @REGISTRY_UNIT@ && { [ ! -e @registryPaths.unit@ ] || systemctl disable @REGISTRY_UNIT@; } &&
   rm -f @MANAGED_FILES@ && systemctl daemon-reload

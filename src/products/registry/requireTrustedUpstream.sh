@@ -16,6 +16,6 @@ if [ -n "$image" ]; then
   fi
 fi
 printf '%s\n' "$said" | head -n 1 >&2
-echo "runbook: a mirror cannot start with the certificate of $url, so this member was left as it is." \
-  'Add its authority to those that this host trusts, or correct the certificate' >&2
+echo "runbook: a mirror cannot start with the certificate of $url, so this host was not changed." \
+  'Install the CA of that certificate on this host, or correct the certificate' >&2
 exit 3

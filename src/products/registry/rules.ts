@@ -23,10 +23,9 @@ export function checkRegistrySpec(topology: Topology): readonly Finding[] {
 
 function checkTls({ copy }: Topology, { certificates }: RegistrySpec): readonly Finding[] {
   if (certificates !== undefined) return []
-  const message =
-    'the registry speaks plain HTTP, so passwords and images can be read and changed on their way'
+  const message = 'the registry uses plain HTTP, so passwords and images can be read and changed in transit'
   const help =
-    "add 'certificates' under 'registry'; `runbook new certificate --playbook FILE` writes a self-signed one. If something in front of it speaks TLS, accept RB1004"
+    "add 'certificates' under 'registry'; `runbook new certificate --playbook FILE` writes a self-signed one. If a proxy in front of the registry terminates TLS, accept RB1004"
   const finding = createFinding('RB1004', ['registry'], message, help)
   // `copy.disposable` marks spare hosts that are used for recovery drills. Their registry gets requests only
   // from those hosts, so a warning is enough.
@@ -44,7 +43,9 @@ function checkLogin({ users, tokenServer, mirrorOf }: RegistrySpec): readonly Fi
 function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {
   if (dtr !== undefined) {
     const message = 'DTR and this registry would keep their images in one place'
-    return [createFinding('RB1002', ['registry'], message, 'move one of them to a playbook of its own')]
+    return [
+      createFinding('RB1002', ['registry'], message, 'move DTR or the registry to a playbook of its own'),
+    ]
   }
   const path = ['storage', 'kind']
   if (storage.kind === 'local' && hosts.length > 1 && mirrorOf === undefined) {
@@ -52,7 +53,7 @@ function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistryS
     return [createFinding('RB1001', path, message, "write 'storage' with kind path, nfs, s3 or swift")]
   }
   if (storage.kind === 'azure' || storage.kind === 'gcs') {
-    const message = `the registry is set up for file systems, S3 and Swift, not for ${storage.kind}`
+    const message = `the open-source registry can be set up with a file system, S3 or Swift, but not with ${storage.kind}`
     return [createFinding('RB1003', path, message, 'use nfs, s3 or swift')]
   }
   if (storage.kind === 'nfs' && parseNfsUrl(storage.url) === undefined) {

@@ -60,7 +60,7 @@ export const beginRestartScript = `mkdir -p ${folder} && : >${registryPaths.unfi
  */
 export const finishRestartScript = `restarts=$(systemctl show --property=NRestarts ${REGISTRY_UNIT}.service | sed -n 's/^NRestarts=//p')
 if [ "\${restarts:-0}" != 0 ]; then
-  echo "runbook: the registry has crashed $restarts times since it was started; journalctl -u ${REGISTRY_UNIT} says why" >&2
+  echo "runbook: the registry has crashed $restarts times since it was started; see journalctl -u ${REGISTRY_UNIT}" >&2
   exit 1
 fi
 rm -f ${registryPaths.unfinished}`
@@ -142,7 +142,7 @@ export const pushByTokenScript = buildPushScript(
   tokenAuthPrelude(
     '$7',
     '$8',
-    '{ echo "runbook: the registry does not send its clients to $7" >&2; exit 22; }',
+    '{ echo "runbook: the registry does not refer clients to the token server $7" >&2; exit 22; }',
   ),
 )
 

@@ -17,7 +17,7 @@ export function checkTokenServerSpec({ tokenServer, users, version }: RegistrySp
   if (!canVerifyTokens)
     findings.push(
       jwks === undefined
-        ? createFinding('RB1013', path, 'nothing says which tokens are genuine', ADD)
+        ? createFinding('RB1013', path, 'the registry has no key with which to verify tokens', ADD)
         : createFinding('RB1013', [...path, 'jwks'], `registry ${version} does not read 'jwks'`, ADD),
     )
   return findings

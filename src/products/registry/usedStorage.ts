@@ -28,7 +28,7 @@ export const usedStorageFact: Fact<UsedStorage> = {
   name: 'registry.used',
   subject: (_, host) => `the storage of the registry on ${host}`,
   about:
-    'The storage of this member, args {name, folder}: null if runbook has not set the member up, or {location, isUnfinished, hasTestRepository}. The registry need not run.',
+    'The storage that the registry on this host uses, args {name, folder}: null if runbook has not set the registry up, or {location, isUnfinished, hasTestRepository}. The registry need not be running.',
   scope: 'cluster',
   probe: createScriptProbe(usedStorageScript, 'runbook-registry-used', ['name', 'folder']),
   parse({ code, stdout }) {

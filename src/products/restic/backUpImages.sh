@@ -24,6 +24,6 @@ take_snapshot --ignore-inode "$@" >/dev/null || explain_failure $?
 if [ -z "$id" ]; then
   list_broken_tags >"$notes/broken" || exit
   lost=$(grep -vxFf "$tags/$broken" "$notes/broken" | head -n 1)
-  [ -z "$lost" ] || fail "layers of ${lost#*/repositories/} were deleted during the backup, as by a garbage collection. Make another backup"
+  [ -z "$lost" ] || fail "layers of ${lost#*/repositories/} were deleted during the backup, perhaps by a garbage collection. Make another backup"
 fi
 (umask 077 && mkdir -p "${pointer%/*}" && print_pointer $kind "$tmp" >"$pointer")

@@ -4,5 +4,5 @@
 exec 9>"$home/lock" || exit
 flock -n 9 || { echo 'waiting for the restic job of an earlier backup' >&2 && flock 9; } || exit
 if [ -e "$home/unfinished" ] && [ -n "$RB_RESTIC_MAY_DELETE" ]; then
-  try_restic repair index >/dev/null && rm -f "$home/unfinished" && echo 'what an interrupted backup has uploaded is used again' >&2
+  try_restic repair index >/dev/null && rm -f "$home/unfinished" && echo 'reusing the data that an interrupted backup uploaded' >&2
 fi

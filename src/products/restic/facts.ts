@@ -62,7 +62,7 @@ export const resticDiskFact: Fact<boolean> = {
   name: 'restic.disk',
   subject: (_, host) => `the disk of the restic repository on ${host}`,
   about:
-    "Whether the host has a restic repository in a folder that is on the file system of the host's system, of its volumes or of the images, args {folder, images}.",
+    "Whether a restic repository in a local folder shares a file system with the operating system, the Docker volumes or the registry's images, args {folder, images}.",
   scope: 'host',
   probe: createScriptProbe(COMPARE_DISKS, 'runbook-restic-disk', ['folder', 'images']),
   parse({ code, stdout }) {

@@ -10,7 +10,7 @@ id=$1 place=$2 uid=$3 begun_marker=$4 links=$5 repository=$6
 set --
 if [ -n "$repository" ]; then
   # The name of a nested repository cannot begin with an underscore.
-  tar -C "$notes" -xf "$links" --wildcards "docker/registry/v2/repositories/$repository/_*" || fail "the set has no repository $repository"
+  tar -C "$notes" -xf "$links" --wildcards "docker/registry/v2/repositories/$repository/_*" || fail "the backup has no repository $repository"
   tar -C "$notes" -cf "$links" "docker/registry/v2/repositories/$repository" || exit
   find "$notes/docker" -name link | sed -n 's,.*/sha256/\(\([0-9a-f][0-9a-f]\)[0-9a-f]\{62\}\)/link$,/sha256/\2/\1,p' | sort -u >"$notes/wanted"
   # Without a pattern, restic would restore all.

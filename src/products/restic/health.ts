@@ -40,7 +40,7 @@ export const getHealthNotePath = (cluster: string, restic: ResticSpec): string =
 export const resticHealthFact: Fact<RepositoryHealth> = {
   name: 'restic.health',
   about:
-    "This host's note on a restic repository, args {path}: null, or {revision, checkedAtMs, damageFoundBy, failedPrunings, lostSets, lacksSetFiles}.",
+    "This host's record of a restic repository's health, args {path}: null, or {revision, checkedAtMs, damageFoundBy, failedPrunings, lostSets, lacksSetFiles}.",
   scope: 'host',
   volatile: true,
   probe: createScriptProbe('[ ! -e "$1" ] || exec cat "$1"', 'runbook-restic-health', ['path']),

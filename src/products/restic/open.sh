@@ -27,7 +27,7 @@ if [ "$purpose" = read ]; then
   mv "$notes/answer" "$notes/snapshots" || exit
   for reference; do
     find_snapshot "$reference" ||
-      fail "the restic repository at $RB_RESTIC_LOCATION has no snapshot ${reference%:*}. Name the repository that this set was made with or a copy of it, or restore another set"
+      fail "the restic repository at $RB_RESTIC_LOCATION has no snapshot ${reference%:*}. Name the repository that this backup was made with or a copy of it, or restore another backup"
     mkdir -p "$home/found" && echo "$found" >"$home/found/${reference%:*}" || exit
   done
   exit 0
@@ -37,7 +37,7 @@ code=$?
 time_limit=$short_limit
 if [ $code = 10 ] && [ "$purpose" = create ]; then
   run_restic init >/dev/null
-  echo "created the restic repository at $RB_RESTIC_LOCATION. Keep its password away from the cluster too: nothing else opens it"
+  echo "created the restic repository at $RB_RESTIC_LOCATION. Keep a copy of its password outside the cluster: the repository cannot be opened without it"
 elif [ $code != 0 ]; then
   explain_failure $code
 fi

@@ -17,7 +17,7 @@ take_snapshot() {
   [ $code = 0 ] || { [ $code = 3 ] && lacks_only_deleted_files; } || return $code
   rm -f "$home/unfinished"
   snapshot=$(read_summary snapshot_id)
-  [ -n "$snapshot" ] || fail 'restic has named no snapshot'
+  [ -n "$snapshot" ] || fail 'restic reported no snapshot id'
   echo "restic has added $(read_summary data_added_packed) bytes for snapshot $(printf %.8s "$snapshot")" >&2
 }
 print_pointer() {

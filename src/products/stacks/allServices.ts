@@ -48,7 +48,7 @@ export type SwarmService = ReturnType<typeof describeService>
 export const allServicesFact: Fact<readonly SwarmService[]> = {
   name: 'stack.allServices',
   about:
-    'Every service of the swarm, read on a manager: [{name, stack, image, ports: [{port, isOnHost}], networks: [{name, stack}], mounts: [{Type, Source, ReadOnly}]}]; null on a host that is no manager.',
+    'Every service of the swarm, read on a manager: [{name, stack, image, ports: [{port, isOnHost}], networks: [{name, stack}], mounts: [{Type, Source, ReadOnly}]}]; null on a host that is not a manager.',
   scope: 'cluster',
   probe: () => scriptCommand(allServicesScript, 'runbook-stack-all', []),
   parse(exit) {
@@ -65,7 +65,7 @@ export const networksFact: Fact<{ readonly [name: string]: NetworkSettings }> = 
   name: 'swarm.networks',
   subject: () => "the swarm's networks",
   about:
-    "The swarm's overlay networks but `ingress`, read on a manager: {name: {driver, internal, attachable, driver_opts, labels, ipam}}; null on a host that is no manager.",
+    "The swarm's overlay networks but `ingress`, read on a manager: {name: {driver, internal, attachable, driver_opts, labels, ipam}}; null on a host that is not a manager.",
   scope: 'cluster',
   isSettled: answer => answer !== null,
   probe: () => allServicesFact.probe(undefined),

@@ -169,7 +169,7 @@ const CHANGES = {
         jam === 'pending' ? { TaskTemplate: { ForceUpdate: increment(TaskTemplate.ForceUpdate) } } : {}
       return [
         requestSpec(live, withSafeUpdateConfig(applyPatch(live.Spec, patch))),
-        `say Finishing the update of ${Name} with stop-first, since the swarm does not go on`,
+        `say Finishing the update of ${Name} with stop-first, because the update is stuck`,
       ]
     }),
     ...requestWaitForUpdates(now, [...now.list('jams').keys()]),
@@ -243,7 +243,7 @@ function parseSavedSpec(line: string): ServiceSpec {
 export const stackRequestsFact: Fact<{ readonly lines: string }> = {
   name: 'stack.requests',
   about:
-    "What a script sends to change a stack's services, made from their present specs, with the args of `stack.tasks` and {change, note, release, names, removed, scaled}: null on a host that is no manager, or {lines}. It is read just before the script runs, and never stored.",
+    "The requests that a script sends to change a stack's services, built from their current specs. Takes the args of `stack.tasks` and {change, note, release, names, removed, scaled}. Returns null if the host is not a manager, or {lines}. The result is read just before the script runs, and never stored.",
   scope: 'cluster',
   volatile: true,
   probe(args) {

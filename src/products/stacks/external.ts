@@ -12,7 +12,7 @@ type ExternalArgs = { readonly objects: readonly string[] }
 export const absentFact: Fact<readonly string[]> = {
   name: 'stack.absent',
   about:
-    'Those of args {objects} that the swarm does not have, each as `network NAME`, `secret NAME` or `config NAME`, read on a manager; null without Docker.',
+    'Lists the entries of args {objects} that do not exist in the swarm, each as `network NAME`, `secret NAME` or `config NAME`. Read on a manager; null without Docker.',
   scope: 'cluster',
   probe: args => scriptCommand(externalScript, 'runbook-stack-external', (args as ExternalArgs).objects),
   parse(exit, args) {

@@ -34,9 +34,9 @@ export function getRegistryName(image: string): string {
 
 export const imagesFact: Fact<Lookups> = {
   name: 'stack.images',
-  subject: () => 'the registries of the images',
+  subject: () => "the registries that serve the stack's images",
   about:
-    "The digests that tags have now, as a manager's engine gets them from the registries, args {images, logins}: null without Docker, or {found, digests, problems}. An image that was built or loaded on the manager, and that no registry gives, has neither a digest nor a problem.",
+    "Resolves image tags to their current digests through a manager's Docker Engine, args {images, logins}: null without Docker, or {found, digests, problems}. An image that exists only on the manager, because it was built or loaded there, has neither a digest nor a problem.",
   scope: 'cluster',
   volatile: true,
   timeoutSeconds: 120,

@@ -191,7 +191,10 @@ export function judgeService(
     if (isPaused && crash)
       return reportFailure('failing', 'has failed, and the swarm has paused its update', crash)
     if (isPaused && unhealthySlots.length === 0)
-      return { state: 'failing', failure: explainHalt('is updated in part, and can go on') }
+      return {
+        state: 'failing',
+        failure: explainHalt('is partly updated, and its paused update can be resumed'),
+      }
     if (unplacedTask) return reportFailure('unplaceable', 'cannot be placed', unplacedTask)
     if (taskWithoutImage) return reportFailure('failing', 'cannot get its image', taskWithoutImage)
     if (lastCrashOfLoop) return reportFailure('crash-looping', 'keeps failing', lastCrashOfLoop)

@@ -95,7 +95,7 @@ export const servicesFact: Fact<LiveStack> = {
   name: 'stack.services',
   subject: args => `the services of stack ${requireStringArg(args, 'stack')}`,
   about:
-    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, adoptedConfigs, pins, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round; the arg `among` limits old. unused: the old ones that no service has. pins: by service, null or the {constraint} by which runbook holds it on a node. isAmidOutage: true if a service has a constraint for a node's outage.",
+    "A stack's services, secrets and configs, compared with the playbook, args {stack} and the desired state. Returns null if the host is not a manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, adoptedConfigs, pins, networks, volumes}. Possible passwords in a spec are masked. extra: services that are not in the playbook. missing: secrets and configs that must be created. old: secrets and configs that are no longer wanted, limited by the arg `among`. unused: old secrets and configs that no service uses. pins: for each service, null or the {constraint} by which runbook pins it to a node. isAmidOutage: true if a service has a temporary constraint for a node's outage.",
   scope: 'cluster',
   isSettled: answer => answer !== null,
   probe(args) {
@@ -314,7 +314,7 @@ export function buildObjectsGoneCheck(services: TypedQuery<LiveStack>, among: re
 export const formerStacksFact: Fact<readonly string[]> = {
   name: 'stack.former',
   about:
-    'The names of the stacks that a playbook has deployed and no longer lists, args {playbook, listed}, read on a manager; null on a host that is no manager.',
+    'The names of the stacks that a playbook has deployed and no longer lists, args {playbook, listed}, read on a manager; null on a host that is not a manager.',
   scope: 'cluster',
   probe: args => scriptCommand(ownedScript, 'runbook-stack-owned', [requireStringArg(args, 'playbook')]),
   parse(exit, args) {

@@ -42,7 +42,7 @@ export function listUsableNodes(answer: Json | undefined) {
 export const nodesFact: Fact<readonly ReturnType<typeof describeNode>[]> = {
   name: 'stack.nodes',
   about:
-    'All that placement constraints ask about the nodes, read on a manager: [{id, hostname, role, availability, os, arch, labels, engineLabels}]; null on a host that is no manager.',
+    'The node properties that placement constraints can refer to, read on a manager: [{id, hostname, role, availability, os, arch, labels, engineLabels}]; null on a host that is not a manager.',
   scope: 'cluster',
   probe: () => scriptCommand(nodesScript, 'runbook-stack-nodes', []),
   parse(exit) {

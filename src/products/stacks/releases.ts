@@ -145,7 +145,7 @@ export const releasesFact: Fact<readonly Release[]> = {
   name: 'stack.releases',
   subject: args => `the releases of stack ${requireStringArg(args, 'stack')}`,
   about:
-    'The releases that the swarm keeps of args {stack}, the newest first, read on a manager: [{number, at, operator, run, outcome, images, variables, given, …}]; null on a host that is no manager. outcome: unfinished, done, failed or undone.',
+    "A stack's release history, args {stack}, newest first, read on a manager: [{number, at, operator, run, outcome, images, variables, given, …}]; null on a host that is not a manager. outcome: unfinished, done, failed or undone.",
   scope: 'cluster',
   probe(args) {
     const stack = requireStringArg(args, 'stack')
@@ -164,7 +164,7 @@ export function releasesQuery(stack: string, manager: HostName) {
 export const overwrittenVariablesFact: Fact<readonly string[]> = {
   name: 'stack.otherValues',
   about:
-    'Those of the variables in args {stack, values, ifReleased} for which the present release has another value. One under ifReleased counts only if that value was released over the same value of the playbook, or over an unknown one.',
+    'Lists the variables whose value differs from the current release, args {stack, values, ifReleased}. A variable under ifReleased counts only if its value was released as an override of the same playbook value, or of an unknown value.',
   scope: 'cluster',
   probe: args => releasesFact.probe(args),
   parse(exit, args) {
@@ -178,7 +178,7 @@ export const overwrittenVariablesFact: Fact<readonly string[]> = {
     return releases && [...differing, ...released].map(([name]) => name)
   },
   reason: names =>
-    `the swarm keeps another value of ${names?.join(', ') ?? 'a variable'} than the plan has; apply again`,
+    `the value of ${names?.join(', ') ?? 'a variable'} in the swarm differs from the plan; apply again`,
 }
 
 export function isInEffect({ outcome, commands = [] }: Release): boolean {
@@ -271,7 +271,8 @@ export function isAheadOfData(newestFirst: readonly Release[], service: string):
 
 export const aheadOfDataFact: Fact<boolean> = {
   name: 'stack.aheadOfData',
-  about: 'Whether a restore has made the `beforeRelease` command of args {stack, service} due again.',
+  about:
+    "Whether a service's `beforeRelease` command must run again because of a restore, args {stack, service}.",
   scope: 'cluster',
   probe: args => releasesFact.probe(args),
   parse(exit, args) {

@@ -34,8 +34,8 @@ export function toRequestArgv(request: string): readonly string[] {
 
 export const requestFact: Fact<{ readonly works: boolean; readonly why?: string }> = {
   name: 'stack.client',
-  subject: args => `the client of stack ${requireStringArg(args, 'stack')}`,
-  about: "What a stack's client gets, args {stack, request}: {works}, and {why} if it fails.",
+  subject: args => `the client test of stack ${requireStringArg(args, 'stack')}`,
+  about: "The result of a stack's `client` test, args {stack, request}: {works}, and {why} if it fails.",
   scope: 'cluster',
   volatile: true,
   flickers: true,

@@ -33,7 +33,7 @@ type RetainedRelease = Json & {
 export const retainedReleaseFact: Fact<RetainedRelease> = {
   name: 'stack.keptRelease',
   about:
-    "The services of a kept release and those that run, read on a manager, args {stack, release, scaled}: null if the swarm does not keep the release's specs, or {kept, live, isDeployed, gone}. Values that may be passwords are replaced by numbers, and the replicas of the `scaled` services by 1. gone: the networks, secrets and configs that the swarm no longer has.",
+    "The services of an earlier release and the running services, args {stack, release, scaled}: null if the swarm no longer stores that release's specs, or {kept, live, isDeployed, gone}. Possible passwords are replaced by numbers, and the replica counts of the `scaled` services by 1. gone: the networks, secrets and configs that no longer exist.",
   scope: 'cluster',
   probe(args) {
     const { stack, release } = args as RetainedReleaseArgs

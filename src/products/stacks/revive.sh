@@ -21,5 +21,5 @@ while read -r _ name version spec; do
   post_spec "$name/update?version=$version" || exit
   post_again '&rollback=previous' && post_again '' || exit 1
   let_update_begin
-  echo "Started the ended tasks of $name again"
+  echo "Restarted the stopped tasks of $name"
 done

@@ -78,8 +78,8 @@ function checkFiles(spec: StackSpec, { configs }: Stack): readonly Finding[] {
       return reportInFile('RB1303', spec, { ...config, message: `config ${config.key}: ${why}` })
     }),
     ...spec.envFiles.filter(isOutside).map(path => {
-      const help = "move it to the first Compose file's folder, or at most one folder above"
-      const message = `env_file '${path}' is too far away`
+      const help = "move the env_file to the first Compose file's folder, or at most one folder above"
+      const message = `env_file '${path}' is too far above the Compose file's folder`
       return createFinding('RB1303', ['stacks', spec.name, 'files'], message, help)
     }),
   ]
@@ -135,7 +135,7 @@ function checkSurprises(
         'RB1306',
         spec,
         problem,
-        'delete the port, and let its clients use an overlay network; if everybody may reach it, delete the address',
+        'unpublish the port and let clients use an overlay network, or delete the IP address if the port may be public',
       ),
     ),
     ...services.flatMap(service =>
@@ -154,14 +154,14 @@ function checkSurprises(
     ...Object.entries(spec.variables)
       .filter(([name, value]) => looksLikeReference(name, value))
       .map(([name, value]) => {
-        const help = "move a reference to 'secretVariables'"
-        return createFinding('RB1305', [...path, name], `${name} gets the text '${value}'`, help)
+        const help = "if this is a reference to a secret, move it to 'secretVariables'"
+        return createFinding('RB1305', [...path, name], `${name} is set to the literal text '${value}'`, help)
       }),
     ...services.flatMap(service =>
       Object.entries(toTexts(service.spec.TaskTemplate.ContainerSpec.Env))
         .filter(([name, value]) => looksLikeReference(name, value) && !givenValues.includes(value))
         .map(([name, value]) => {
-          const message = `${name} of service ${service.name} gets the text '${value}'`
+          const message = `${name} of service ${service.name} is set to the literal text '${value}'`
           const help = `write \`\${${name}}\` there, and add \`secretVariables: { ${name}: ${value} }\` to the stack`
           return reportInFile('RB1305', spec, { ...service, message }, help)
         }),

@@ -102,7 +102,7 @@ export const tasksFact: Fact<StackTasks> = {
   name: 'stack.tasks',
   subject: describeSubject,
   about:
-    "How far a stack's tasks are, read on a manager, args {stack, services, isRestart, hasRunBefore}: null on a host that is no manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time. With isRestart, only crashes since a service's last change count. With hasRunBefore, a new service is watched no longer than an updated one.",
+    "The progress of a stack's tasks, read on a manager, args {stack, services, isRestart, hasRunBefore}: null on a host that is not a manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time. With isRestart, only crashes since a service's last change count. With hasRunBefore, a new service is watched no longer than an updated one.",
   scope: 'cluster',
   volatile: true,
   flickers: true,
@@ -119,7 +119,7 @@ export const tasksFact: Fact<StackTasks> = {
     const unready = Object.entries(answer?.services ?? {}).filter(([, { ready }]) => !ready)
     const waiting = unready.find(([, { error }]) => error !== undefined) ?? unready[0]
     if (waiting) return `${waiting[0]}: ${describeProgress(waiting[1])}`
-    return answer ? 'all run, and are watched for a few seconds' : undefined
+    return answer ? 'all are running; watching them for a few seconds' : undefined
   },
   findDeadEnd(check, facts) {
     const { obstacle = '' } = (facts.get(factKey(check)) ?? {}) as Partial<StackTasks>
@@ -134,7 +134,7 @@ export const tasksFact: Fact<StackTasks> = {
 export const readyFact: Fact<boolean> = {
   name: 'stack.ready',
   subject: describeSubject,
-  about: 'The member `ready` of `stack.tasks`, with the same args.',
+  about: 'The field `ready` of `stack.tasks`, with the same args.',
   scope: 'cluster',
   flickers: true,
   probe: args => tasksFact.probe(args),

@@ -36,7 +36,7 @@ export function createComparisonFact(
   return {
     name,
     subject: (_, host) => `the old and the new storage, seen from ${host}`,
-    about: `The registry's storage, compared with the one in args {${argumentNames}}: {files, missing, moved, extra}, or {unreadable: why}. missing: files that the new one lacks or has in another size. moved: tags that name another image there. extra: tags that only the new one has.`,
+    about: `The registry's storage, compared with the one in args {${argumentNames}}: {files, missing, moved, extra}, or {unreadable: why}. missing: files that the new storage does not have, or has in another size. moved: tags that point to a different image there. extra: tags that only the new storage has.`,
     scope: 'cluster',
     volatile: true,
     timeoutSeconds: 3600,
@@ -58,8 +58,10 @@ export function describeComparison(answer: Comparison | null | undefined): strin
     return `runbook could not tell whether the new storage has the images${answer ? `: ${answer.unreadable}` : ''}`
   const { files, missing, moved } = answer
   const movedTags =
-    moved > 0 ? `, and ${moved === 1 ? 'a tag names' : `${moved} tags name`} another image there` : ''
-  return `the new storage has ${files - missing} of the ${files} files of the old one${movedTags}`
+    moved > 0
+      ? `, and ${moved === 1 ? 'a tag points' : `${moved} tags point`} to a different image there`
+      : ''
+  return `the new storage has ${files - missing} of the ${files} files in the old storage${movedTags}`
 }
 
 /**
@@ -92,6 +94,6 @@ export function explainWhyStorageCannotBeCopied(
   target: DirectStorage | undefined,
 ): string | undefined {
   if (!target || old === 'other')
-    return 'hosts can only read folders, exports, and S3 buckets with access keys'
+    return 'hosts can only read folders, NFS exports, and S3 buckets with access keys'
   return target.kind === 's3' && old === 'bucket' ? 'both storages are buckets' : undefined
 }

@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154
 set -u
 umask 022
-[ -e "$marker" ] || { echo "runbook: $folder is not the shared storage: it lacks ${marker##*/}" >&2; exit 1; }
+[ -e "$marker" ] || { echo "runbook: $folder is not the shared storage: it has no test file ${marker##*/}" >&2; exit 1; }
 [ -d "$own" ] || exit 0
 cd "$own" || exit
 # The registry must be able to change the files, and a file server may refuse root.

@@ -31,7 +31,7 @@ export const markersFact: Fact<
   name: 'storage.marks',
   subject: (_, host) => `the shared storage, seen from ${host}`,
   about:
-    'The markers that a replica host sees in the shared storage: {marks: {host: text}}, and {others} if other clusters have markers there, or {unlisted: true} if the object store did not list the bucket. null: the directory does not exist; {unreadable: text}: the mount or the object store refused. NFS is mounted read-only in a mount namespace of its own.',
+    'The test files that a replica host sees in the shared storage: {marks: {host: text}}, and {others} if other clusters have test files there, or {unlisted: true} if the object store did not list the bucket. null: the directory does not exist; {unreadable: text}: the mount or the object store refused. NFS is mounted read-only in a mount namespace of its own.',
   scope: 'cluster',
   probe: args => {
     const { target, cluster, hosts } = args as unknown as MarksArgs
@@ -58,7 +58,7 @@ export const storageToolsFact: Fact<{
 }> = {
   name: 'storage.tools',
   about:
-    'What a host has for checking the storage: {nfs: mount.nfs is there, sigv4: curl signs S3 requests as S3 does (7.87 or newer), curl}.',
+    'The tools that a host has for checking the storage: {nfs, sigv4, curl}. nfs: mount.nfs is installed. sigv4: curl can sign S3 requests correctly (7.87 or newer).',
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', toolsScript, 'runbook-storage-tools'] }),
   parse: exit => {
@@ -77,7 +77,7 @@ const bucketImagesFact: Fact<'some'> = {
   name: 'storage.images',
   subject: (_, host) => `the images in the bucket, seen from ${host}`,
   about:
-    "Whether the open-source registry's bucket has images, asked without the registry: null or 'some'. Test images do not count.",
+    "Whether the open-source registry's bucket has images, checked directly in the bucket: null or 'some'. Test images do not count.",
   scope: 'cluster',
   probe: args => {
     const { target, cluster } = args as unknown as MarksArgs
@@ -96,7 +96,7 @@ const exportContentsFact: Fact<{ readonly hasImages: boolean; readonly isEmpty: 
   name: 'storage.earlier',
   subject: (_, host) => `an NFS export that is not mounted, seen from ${host}`,
   about:
-    'What is left in an NFS export: {hasImages}, and {isEmpty} if it has none. Both are false if it cannot be mounted.',
+    'Whether an NFS export still has images: {hasImages}, and {isEmpty} if it has none. Both are false if the export cannot be mounted.',
   scope: 'cluster',
   silence: {
     // Recognizes an NFS server that did not respond. This applies only to the query for a former export, which passes `seconds`.

@@ -27,7 +27,7 @@ listBucket() {
     awk -F '>' -v path="$path" '$1 == "Key" { key = substr($2, length(path) + 1) } $1 == "Size" { print key, $2 }' "$work/fields" || exit
     grep -qx 'IsTruncated>true' "$work/fields" || return 0
     next="&start-after=$(encode "$(sed -n 's/^Key>//p' "$work/fields" | tail -n 1)")"
-    [ "$next" != "$after" ] || fail "$place repeats a page of its list"
+    [ "$next" != "$after" ] || fail "$place returned the same page of its file list twice"
     after=$next
   done
 }

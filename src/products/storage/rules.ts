@@ -11,7 +11,7 @@ export function listStorageRuleFindings(topology: Topology): readonly Finding[] 
   if (storage.kind === 'nfs') return checkNfsStorage(topology, storage.url, storage.options, dtr.version)
   const replicaCount = dtr.replicas.length
   if (storage.kind === 'local' && replicaCount > 1) {
-    const message = `${replicaCount} replicas with local storage: pulls would fail at random`
+    const message = `each of the ${replicaCount} replicas would store images on its own disk, so pulls would fail at random`
     const help = 'use nfs, s3, azure, gcs, swift or a shared path'
     return [createFinding('RB0501', ['storage', 'kind'], message, help)]
   }
@@ -21,8 +21,8 @@ export function listStorageRuleFindings(topology: Topology): readonly Finding[] 
     return [createFinding('RB0506', ['storage', 'path'], message, help)]
   }
   if (storage.kind === 'swift' && isVersionAtLeast(dtr.version, '2.10.0')) {
-    const message = `MSR ${dtr.version} no longer lists Swift`
-    return [createFinding('RB0508', ['storage', 'kind'], message, 'use another back end')]
+    const message = `MSR ${dtr.version} no longer lists Swift as supported storage`
+    return [createFinding('RB0508', ['storage', 'kind'], message, 'use another kind of storage')]
   }
   return []
 }
@@ -31,13 +31,13 @@ function checkS3Storage(topology: Topology, storage: S3Spec): readonly Finding[]
   const findings = [...checkS3Endpoint(topology, storage)]
   const scheme = storage.endpoint?.split(':')[0]
   if (scheme !== undefined && (scheme === 'https') !== storage.secure) {
-    const message = `the endpoint is ${scheme}, and 'secure' is ${storage.secure}`
+    const message = `the endpoint uses ${scheme}, but 'secure' is ${storage.secure}`
     const help = storage.secure ? "write https, or 'secure: false'" : "write http, or delete 'secure: false'"
     findings.push(createFinding('RB0507', ['storage', 'endpoint'], message, help))
   }
   if (storage.skipVerify) {
     const message = "'skipVerify' trusts any certificate"
-    const help = 'give the store a certificate the hosts trust'
+    const help = 'give the object store a certificate that the hosts trust'
     findings.push(createFinding('RB0509', ['storage', 'skipVerify'], message, help))
   }
   return findings
@@ -58,7 +58,7 @@ function checkNfsStorage(
     )
   const isAmazonEfs = /\.efs\.[a-z0-9-]+\.amazonaws\.com(\.cn)?$/i.test(server ?? '')
   if (isAmazonEfs && !/\b(nfs)?vers=4/.test(options ?? '')) {
-    const message = "Amazon EFS speaks only NFS 4, and without options the registry's installer mounts NFS 3"
+    const message = "Amazon EFS supports only NFS 4, but DTR's installer mounts NFS 3 unless options are set"
     const help = "add 'options: nfsvers=4.1,rsize=1048576,wsize=1048576,hard,timeo=600,retrans=2,noresvport'"
     findings.push(createFinding('RB0511', urlPath, message, help))
   }
@@ -68,11 +68,11 @@ function checkNfsStorage(
     findings.push(createFinding('RB0510', urlPath, message, 'use a server outside the cluster'))
   }
   if (isVersionAtLeast(dtrVersion, '2.6.0') && !isVersionAtLeast(dtrVersion, '2.6.4')) {
-    const message = `DTR ${dtrVersion} erases all tags when NFS storage is set again`
+    const message = `DTR ${dtrVersion} erases all tags when its NFS storage is reconfigured`
     findings.push(createFinding('RB0502', ['dtr', 'version'], message, 'use 2.6.4 or later'))
   }
   if (options !== undefined && !isVersionAtLeast(dtrVersion, '2.6.0')) {
-    const message = `DTR ${dtrVersion} has no NFS options`
+    const message = `DTR ${dtrVersion} does not support NFS mount options`
     const help = "delete 'options', or use 2.6.4 or later"
     findings.push(createFinding('RB0504', ['storage', 'options'], message, help))
   }

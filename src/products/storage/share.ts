@@ -96,7 +96,7 @@ export const shareFact: Fact<ShareView> = {
   name: 'storage.share',
   subject: (_, host) => `the storage folder on ${host}`,
   about:
-    "The storage folder as a host and its member's container have it, args {folder, cluster, host, container}: {sees: {host: true}, isMountPoint, lacksMount, canMount, hasUnmarkedFiles, isContainerUnshared, hidesFiles, isGuarded}. null: the host has no folder there that can be read. What the mount hides is read in a mount namespace of its own.",
+    'The state of the storage folder on a host and inside its registry container, args {folder, cluster, host, container}: {sees: {host: true}, isMountPoint, lacksMount, canMount, hasUnmarkedFiles, isContainerUnshared, hidesFiles, isGuarded}. Null if the folder is missing or unreadable. Files hidden by the mount are read in a separate mount namespace.',
   scope: 'cluster',
   probe: createScriptProbe(readShareScript, 'runbook-share-read', ['folder', 'cluster', 'host', 'container']),
   parse({ code, stdout }) {

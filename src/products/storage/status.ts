@@ -14,7 +14,7 @@ export function describeStorage(storage: StorageSpec): string {
 export function storageStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { storage } = topology
   if (storage.kind === 'local')
-    return [{ item: 'storage', state: 'ok', detail: 'local: each replica its own disk' }]
+    return [{ item: 'storage', state: 'ok', detail: 'local: each replica uses its own disk' }]
   const target = toDirectlyAccessibleStorage(storage)
   const hosts = replicaHosts(topology)
   // Show no storage status if runbook cannot access the storage directly (as with Azure). The replicas' health
@@ -29,6 +29,6 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
       return { ...row, state: 'ok', detail: okDetail }
     if (listing?.unreadable !== undefined)
       return { ...row, state: 'degraded', detail: `${storage.kind}: ${listing.unreadable}` }
-    return { ...row, state: 'absent', detail: `${storage.kind}: not yet proved to be shared` }
+    return { ...row, state: 'absent', detail: `${storage.kind}: not yet verified to be shared` }
   })
 }

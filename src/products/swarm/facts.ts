@@ -18,7 +18,7 @@ export const swarmSettingsFact: Fact<{
   name: 'swarm.settings',
   subject: (_, host) => `the swarm's settings on ${host}`,
   about:
-    'How the swarm was made and is set, as a manager that sees a leader knows it: null on any other host, else {pools, subnetSize, dataPathPort, autolock}.',
+    "The swarm's settings: {pools, subnetSize, dataPathPort, autolock}. Null unless the host is a manager that sees a leader.",
   scope: 'cluster',
   isSettled: answer => answer !== null,
   probe: () => swarmStateFact.probe(undefined),

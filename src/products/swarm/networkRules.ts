@@ -58,23 +58,23 @@ function checkPodCidr(topology: Topology, { podCidr, extraFlags }: UcpSpec): rea
   const podRange = parseCidr(podCidr)
   if (podRange === undefined) {
     const help = 'use four numbers from 0 to 255 with dots, then a slash and a number from 0 to 32'
-    return [report('RB0705', `${podCidr} is no address range`, help)]
+    return [report('RB0705', `${podCidr} is not a CIDR address range`, help)]
   }
   if (formatCidr(podRange) !== podCidr) {
-    const message = `${podCidr} is an address inside a range, not a range`
+    const message = `${podCidr} is a host address, not the network address of a range`
     return [report('RB0705', message, `write ${formatCidr(podRange)}`)]
   }
   const ipv4Hosts = listIpv4EngineHosts(topology)
   if (findFlagValue(extraFlags, '--cloud-provider')?.value.toLowerCase() === 'azure') {
     const outside = ipv4Hosts.find(({ ip }) => !rangeContains(podRange, ip))
     if (outside === undefined) return []
-    const message = `on Azure this is the range of the hosts' subnet, and '${outside.name}' (${outside.address}) is not in ${podCidr}`
+    const message = `on Azure the pod network must be the hosts' subnet, but '${outside.name}' (${outside.address}) is not in ${podCidr}`
     return [report('RB0711', message, 'write the range of the subnet that all nodes are in')]
   }
   const findings: Finding[] = []
   const inside = ipv4Hosts.find(({ ip }) => rangeContains(podRange, ip))
   if (inside !== undefined) {
-    const message = `pods (${podCidr}) would get addresses of the hosts: '${inside.name}' is ${inside.address}`
+    const message = `the pod network (${podCidr}) contains the address of host '${inside.name}', ${inside.address}`
     findings.push(report('RB0701', message, 'choose a range that contains no host'))
   }
   const overlapsPods = (cidr: string) => {
@@ -82,20 +82,24 @@ function checkPodCidr(topology: Topology, { podCidr, extraFlags }: UcpSpec): rea
     return range !== undefined && rangesOverlap(podRange, range)
   }
   if (overlapsPods(DEFAULT_SWARM_POOL)) {
-    const message = `pods (${podCidr}) overlap the swarm's pool ${DEFAULT_SWARM_POOL}: the installation would hang`
+    const message = `the pod network (${podCidr}) overlaps the swarm's address pool ${DEFAULT_SWARM_POOL}: the installation would hang`
     const help = 'choose a range outside that pool, such as the default 192.168.0.0/16'
     findings.push(report('RB0702', message, help))
   }
   const services =
     findFlagValue(extraFlags, '--service-cluster-ip-range')?.value ?? DEFAULT_KUBERNETES_SERVICE_RANGE
   if (overlapsPods(services)) {
-    const message = `pods (${podCidr}) overlap the services (${services})`
+    const message = `the pod network (${podCidr}) overlaps the Kubernetes service range (${services})`
     findings.push(report('RB0703', message, 'choose pod and service ranges that do not overlap'))
   }
   const bridge = DOCKER_BRIDGE_SUBNETS.find(overlapsPods)
   if (bridge !== undefined)
     findings.push(
-      report('RB0704', `pods (${podCidr}) overlap the engine's bridge ${bridge}`, 'choose another range'),
+      report(
+        'RB0704',
+        `the pod network (${podCidr}) overlaps Docker's bridge network ${bridge}`,
+        'choose another range',
+      ),
     )
   return findings
 }

@@ -98,7 +98,7 @@ export const swarmObjectsFact: Fact<{ readonly [object: string]: SwarmObject }> 
   name: 'swarm.objects',
   subject: () => "the swarm's services, networks, configs and secrets",
   about:
-    "The swarm's services, networks, configs and secrets but runbook's own records, read on a manager: {'KIND NAME': {stack, needs}}; null on a host that is no manager. needs: of a service, {volumes, secrets, hasOneTask, runsOnce}.",
+    "The swarm's services, networks, configs and secrets, except runbook's own records, read on a manager: {'KIND NAME': {stack, needs}}; null on a host that is not a manager. needs: of a service, {volumes, secrets, hasOneTask, runsOnce}.",
   scope: 'cluster',
   probe: () => scriptCommand(listObjectsScript, 'runbook-stack-objects', []),
   parse: parseObjects,
@@ -121,7 +121,8 @@ export function listAbsentObjects(
 
 export const absentObjectsFact: Fact<{ readonly json: string }> = {
   name: 'swarm.absentObjects',
-  about: 'Those of args [`KIND NAME`] that the swarm does not have, as {json}, read on a manager.',
+  about:
+    'Lists the entries of args [`KIND NAME`] that do not exist in the swarm, as {json}. Read on a manager.',
   scope: 'cluster',
   volatile: true,
   probe: () => swarmObjectsFact.probe(undefined),

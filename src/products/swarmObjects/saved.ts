@@ -75,14 +75,14 @@ function requestService(
     Networks: Networks?.map(nameNetwork),
   }
   const spec = withPin(applyPatch(saved, { TaskTemplate: patch }), pin)
-  if (lacking.length > 0) return `the swarm lacks ${lacking.join(', ')}`
+  if (lacking.length > 0) return `the swarm has no ${lacking.join(', ')}`
   return listFittingNodes(spec, nodes).length > 0 ? formatSpec(spec) : 'no node meets its constraints'
 }
 
 export const objectRequestFact: Fact<{ readonly text: string }> = {
   name: 'swarm.objectRequest',
   about:
-    "What a script sends to create a service, network or config from a backup's archive, args {archive, object, pin}: null on a host that is no manager, or {text}. The text is empty if the object exists, and says why if it cannot be created. It is read just before the script runs, and never stored.",
+    "The request that a script sends to create a service, network or config from a backup's archive, args {archive, object, pin}: null on a host that is not a manager, or {text}. The text is empty if the object exists, and says why if it cannot be created. It is read just before the script runs, and never stored.",
   scope: 'cluster',
   volatile: true,
   probe(args) {

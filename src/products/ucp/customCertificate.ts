@@ -31,7 +31,7 @@ export const RESTORE_CERTIFICATE_SCRIPT = `set -u; umask 077
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
 cd "$folder" || exit
 for name in ca.pem cert.pem key.pem; do
-  [ -f ".before-$1.$name" ] || { echo "what was there before $1 is not kept" >&2; exit 1; }
+  [ -f ".before-$1.$name" ] || { echo "cannot roll back: the certificate files from before $1 are no longer on this host" >&2; exit 1; }
   cp -p ".before-$1.$name" ".new.$name" && mv -f ".new.$name" "$name" || exit
 done`
 

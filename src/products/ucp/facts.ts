@@ -63,6 +63,7 @@ export const ucpNodeFact: Fact<{ readonly version: string; readonly image: strin
 export const ucpMinVersionFact: Fact<{ readonly reached: boolean }> = {
   name: 'ucp.reached',
   subject: (_, host) => `the new version of UCP on ${host}`,
+  reason: answer => (answer?.reached === false ? 'an older version still runs' : undefined),
   about: 'Whether UCP on a node has version {least} or later: null without UCP, else {reached}.',
   scope: 'cluster',
   probe: () => ucpNodeFact.probe(undefined),
@@ -76,6 +77,10 @@ export const ucpMinVersionFact: Fact<{ readonly reached: boolean }> = {
 export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: boolean }> = {
   name: 'ucp.ping',
   subject: (_, host) => `UCP on ${host}`,
+  reason: ping => {
+    if (ping === null) return 'nothing listens on its port'
+    return ping.healthy ? undefined : `it answers with HTTP ${ping.status} instead of 200`
+  },
   about: 'GET /_ping of the manager itself, args {port}: null if nothing listens, else {status, healthy}.',
   scope: 'cluster',
   probe: args => ({
@@ -281,9 +286,9 @@ export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
   subject: (_, host) => `an installation of UCP on ${host}`,
   reason: (state, host) =>
     state?.atWork
-      ? `containers of UCP run there, so an installation may be at work. A minute or two is usual. Where \`docker ps\` on ${host} shows no change it hangs: \`docker logs\` of them tells why. If they say "port is already allocated" after a power cut, restart Docker there; if the swarm has other managers, first check that they keep its quorum. If UCP has ever worked there, remove nothing: it may have the only copy of the accounts, and \`runbook status\` names the repair. A first installation can begin again after \`runbook reset\`, which also dissolves the swarm`
+      ? `UCP containers are running there, so an installation may be in progress. A minute or two is normal. If \`docker ps\` on ${host} shows no change, it is stuck: check the containers with \`docker logs\`. If the logs show "port is already allocated" after a power cut, restart Docker there; first check that any other managers keep the swarm's quorum. If UCP has ever worked on this host, remove nothing: it may have the only copy of the accounts, and \`runbook status\` shows the repair. To restart a first installation, run \`runbook reset\`, which also dissolves the swarm`
       : undefined,
-  about: 'Whether containers of UCP run on a host, those of an installation included: {atWork}.',
+  about: "Whether any UCP containers are running on a host, including the installer's: {atWork}.",
   scope: 'cluster',
   probe: () => ({
     argv: ['sh', '-c', COUNT_RUNNING_SCRIPT, 'runbook-ucp-deploying'],
@@ -302,7 +307,7 @@ export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
 export const ucpLeftoversFact: Fact<{ readonly containers: number; readonly volumes: number }> = {
   name: 'ucp.remains',
   about:
-    "What UCP has or has left on a host: {containers, volumes} as numbers, including Kubernetes' containers.",
+    "The numbers of UCP's containers and volumes on a host, including leftovers and Kubernetes containers: {containers, volumes}.",
   scope: 'cluster',
   probe: () => ({
     argv: ['sh', '-c', COUNT_LEFTOVERS_SCRIPT, 'runbook-ucp-remains'],

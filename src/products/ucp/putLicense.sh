@@ -11,5 +11,5 @@ printf '{"auto_refresh":true,"license_config":%s}' "$license" > "$new" || exit
 . ./logIn.sh
 as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$new" "$url/api/config/license" && exit
 code=$?
-echo "runbook: UCP did not take the licence. Upload the file in its web interface (Admin Settings, License), then resume" >&2
+echo "runbook: UCP did not accept the licence. Upload the file in its web interface (Admin Settings, License), then resume" >&2
 exit "$code"

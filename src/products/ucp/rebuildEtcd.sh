@@ -25,7 +25,7 @@ alone() {
 }
 said=$(alone "$image" 2>&1) || {
   printf '%s\n' "$said" | grep -qE "$retryable" || { printf '%s\n' "$said" >&2; exit 1; }
-  echo 'known to happen here: the engine is restarted once'
+  echo 'etcd did not start because of a known Docker error; restarting Docker once'
   docker rm --force runbook-etcd >/dev/null 2>&1
   systemctl restart docker || exit
   unlock || exit

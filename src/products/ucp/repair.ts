@@ -49,7 +49,7 @@ const ETCD_HEALTH = embedScript('products/ucp/etcdHealth.sh')
 export const etcdHealthFact: Fact = {
   name: 'ucp.etcd',
   about:
-    "UCP's etcd as its own tool on a manager reports it: null without a running container, else {healthy}.",
+    "The health of UCP's etcd on a manager, according to etcdctl: null if its container is not running, else {healthy}.",
   scope: 'cluster',
   probe: () => ({ argv: ['sh', '-c', ETCD_HEALTH, 'runbook-ucp-etcd-health'] }),
   parse({ code, stdout, stderr }) {

@@ -23,11 +23,11 @@ function checkManagerAndReplicaRedundancy(topology: Topology, { managers }: UcpS
   const findings = [...checkManagerCount(path, count)]
   const replicas = topology.dtr?.replicas.length ?? 0
   if (replicas >= 3 && count < 3) {
-    const message = `${replicas} registry replicas, but ${count} ${count === 1 ? 'manager' : 'managers'}: registry logins fail while UCP is down`
+    const message = `${replicas} registry replicas, but only ${count} ${count === 1 ? 'manager' : 'managers'}: registry logins fail while UCP is down`
     findings.push(createFinding('RB0325', path, message, 'use 3 managers'))
   }
   if (count >= 3 && replicas > 0 && replicas < 3) {
-    const message = `${count} managers, but ${replicas} registry ${replicas === 1 ? 'replica' : 'replicas'}`
+    const message = `UCP has ${count} managers, but the registry has only ${replicas} ${replicas === 1 ? 'replica' : 'replicas'}`
     findings.push(createFinding('RB0325', ['dtr', 'replicas'], message, 'use 3 replicas'))
   }
   return [...findings, ...checkSwarmSurvivesSiteLoss(topology, path, managers)]

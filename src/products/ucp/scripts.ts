@@ -82,7 +82,7 @@ export SSL_CERT_FILE=/dev/null`
 
 /** Prints the validity and alternative names of the certificate served on port $1. */
 export const WEB_CERTIFICATE = `${REQUIRE_OPENSSL}
-text=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | LC_ALL=C openssl x509 -noout -text 2>/dev/null) || { echo 'nothing answers with a certificate' >&2; exit 4; }
+text=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | LC_ALL=C openssl x509 -noout -text 2>/dev/null) || { echo 'no TLS server answers on the port of UCP' >&2; exit 4; }
 printf '%s\\n' "$text" | sed -n 's/^ *Not Before *: */notBefore=/p; s/^ *Not After *: */notAfter=/p; /Subject Alternative Name/{n;s/^ */names=/p;}'
 echo end=1`
 

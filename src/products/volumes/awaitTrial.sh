@@ -13,6 +13,6 @@ await_trial() {
   await_load "$1" "$2" end_trial
   code=$?
   [ -n "$full" ] || return $code
-  echo "runbook: the trial was ended, since $full. That says nothing about the set. Make room there" >&2
+  echo "runbook: the test restore was aborted, because $full. The backup may still be good. Free some space there" >&2
   exit 1
 }

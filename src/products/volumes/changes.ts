@@ -133,7 +133,7 @@ const listStacks = (changes: readonly ServiceChange[]) => [...new Set(changes.ma
 export const volumeRequestsFact: Fact<{ readonly lines: string }> = {
   name: 'volume.requests',
   about:
-    'What a script sends to pin, stop, start or copy services, made from their present specs, args [{stack, service, change, …}]: null on a host that is no manager, or {lines}. A service that does not exist is left out. It is read just before the script runs, and never stored.',
+    'The requests that a script sends to pin, stop, start or copy services, built from their current specs, args [{stack, service, change, …}]: null on a host that is not a manager, or {lines}. A service that does not exist is left out. It is read just before the script runs, and never stored.',
   scope: 'cluster',
   volatile: true,
   probe(args) {

@@ -7,6 +7,6 @@ if [ ! -s "$archive.inventory" ] || ! compare_inventory || [ -n "$HAS_CUSTOM_COU
 fi
 # A dump of an earlier version has no inventory, but its logins are tried too.
 [ -s "$archive.inventory" ] || [ -z "$INVENTORY" ] || copy=$(run_inside "IS_COPY=true; $INVENTORY" </dev/null)
-warn_of_refused_logins "$part, as loaded from the set," "$copy"
+warn_of_refused_logins "$part, as loaded from the backup," "$copy"
 warning=${warning:-${refused:+it refuses $refused}}
 rm -f "$archive.inventory"

@@ -10,5 +10,5 @@ compare_empty_copy() {
     [ -z "$target" ] || [ -z "$stray" ] || fail "$1 is empty at $target, while its service has written $stray, which is in no volume"
   done
   warning='the volume may be mounted at the wrong path'
-  echo "warning[@COPY_HAS_LESS@] $1 is empty. If its service has data, that lies outside of the volume" >&2
+  echo "warning[@COPY_HAS_LESS@] $1 is empty. If its service has data, that data is outside the volume" >&2
 }

@@ -69,10 +69,10 @@ function hasOneCopyWorthKeeping({ decision: policy, external }: Mount, services:
 }
 
 function explainWhyNotOnOneNode(mounts: readonly Mount[]): string | undefined {
-  if (mounts.some(({ hasDriver }) => hasDriver)) return 'has a driver or its options'
+  if (mounts.some(({ hasDriver }) => hasDriver)) return 'has a volume driver or driver options'
   const isTemplate = (name: string): boolean => name.includes('{{')
   const hasCopyPerTask = mounts.some(({ name, user: { spec } }) => isTemplate(name) || spec.Mode.Global)
-  return hasCopyPerTask ? 'has a copy for each task' : undefined
+  return hasCopyPerTask ? 'has a separate copy for each task' : undefined
 }
 
 function listMounts(topology: Topology, stack: StackSpec) {

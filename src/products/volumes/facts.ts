@@ -28,7 +28,7 @@ export type Copy = {
 export const copiesFact: Fact<readonly Copy[]> = {
   name: 'volume.copies',
   about:
-    'Those of the named volumes that a host has, args [names]: null without Docker, or [{name, born, isFilled, isRestored, isUncounted}].',
+    'Lists which of the given volumes exist on a host, args [names]: null without Docker, or [{name, born, isFilled, isRestored, isUncounted}].',
   scope: 'cluster',
   probe: args => scriptCommand(copiesScript, 'runbook-volume-copies', args as readonly string[]),
   parse(exit) {
@@ -226,7 +226,7 @@ export const volumeUsageFact: Fact<VolumeUses> = {
   name: 'volume.uses',
   subject: () => "the swarm's record of the volumes",
   about:
-    "Where the stacks' volumes lie and are used, read on a manager, args {volumes, stacks}: null on a host that is no manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record, as null or {host, since, born, wasFilled, restore, formerHosts}. held: the services that runbook has stopped.",
+    "Which nodes store and use the stacks' volumes, args {volumes, stacks}. Returns null if the host is not a manager, or {volumes: {name: {home, runsOn}}, held, services, unrecorded}. home: the swarm's record of the volume, null or {host, since, born, wasFilled, restore, formerHosts}. held: the services that runbook has stopped.",
   scope: 'cluster',
   probe(args) {
     const { stacks } = args as VolumeUsageArgs
@@ -278,7 +278,7 @@ export const straysFact: Fact<readonly string[]> = {
   name: 'volume.strays',
   subject: () => 'the nodes of the services with volumes',
   about:
-    'A sentence for each volume that is in use, but not on its node, with the args of `volume.uses` and {homes: {name: host}}; null on a host that is no manager.',
+    'An error message for each volume whose service runs on a node that does not have the data. Takes the args of `volume.uses` and {homes: {name: host}}. Null if the host is not a manager.',
   scope: 'cluster',
   probe: args => volumeUsageFact.probe(args),
   parse(exit, args) {
@@ -287,7 +287,7 @@ export const straysFact: Fact<readonly string[]> = {
     return Object.entries((args as { readonly homes: Texts }).homes).flatMap(([name, volumeHost]) => {
       const { runsOn = [] } = uses.volumes[name] ?? {}
       if (runsOn.length === 0 || runsOn.includes(volumeHost)) return []
-      return `the data of volume ${name} lies on ${volumeHost}, but its service now runs on ${runsOn.join(', ')}. Give it the constraint node.hostname == ${volumeHost}, and apply`
+      return `the data of volume ${name} is on ${volumeHost}, but its service now runs on ${runsOn.join(', ')}. Give the service the constraint node.hostname == ${volumeHost}, and apply`
     })
   },
   reason: answer => answer?.[0],
@@ -302,7 +302,7 @@ export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: 
   name: 'volume.held',
   subject: args => (args as { readonly services: readonly string[] }).services.join(', '),
   about:
-    'Whether runbook has stopped these services, with the args of `volume.uses` and {services}: null on a host that is no manager, or {isStopped, isReleased}. A service that does not exist is both.',
+    'Whether runbook has stopped these services, with the args of `volume.uses` and {services}: null on a host that is not a manager, or {isStopped, isReleased}. Both are true for a service that does not exist.',
   scope: 'cluster',
   probe: args => volumeUsageFact.probe(args),
   parse(exit, args) {
@@ -324,7 +324,7 @@ export const loaderFact: Fact<{ readonly running: string }> = {
   name: 'volume.loader',
   subject: (_, host) => `the copy of the service that loads a dump on ${host}`,
   about:
-    "For a script: the container that runs with a restore's new volume, args {staging}: {running}, which is its id or ''.",
+    "The container that uses the new volume during a restore, args {staging}: {running}, which is the container's id or ''.",
   scope: 'cluster',
   volatile: true,
   picks: { running: 'cat' },

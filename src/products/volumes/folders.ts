@@ -11,7 +11,7 @@ const SYSTEM_PATH =
 const SYSTEM_FOLDER = /^\/(bin|boot|dev|etc|lib|proc|run|sys|usr|var|var\/lib(\/docker|\/runbook)?)?$/
 
 export function explainUnfitFolder(path: string): string | undefined {
-  if (SYSTEM_FOLDER.test(path)) return "belongs to the node's system"
+  if (SYSTEM_FOLDER.test(path)) return 'is a system folder of the node'
   return isFolder(path) && /[^\w./@+-]/.test(path) ? 'has a special character in its path' : undefined
 }
 

@@ -27,7 +27,7 @@ spare_live_service() {
   socket=$(inspect '{{range .Mounts}}{{if not .RW}}{{println .Source}}{{end}}{{end}}' | while IFS= read -r folder; do
     [ ! -d "$folder" ] || find "$folder/" -maxdepth 2 -type s
   done | head -n 1)
-  [ -z "$socket" ] || { echo "runbook: $part cannot be tried, since its load could reach a live server through $socket" >&2; exit 1; }
+  [ -z "$socket" ] || { echo "runbook: $part cannot be test-restored, because its load could reach a live server through $socket" >&2; exit 1; }
 }
 passes_health_check() {
   health=$(read_health) || return
@@ -41,7 +41,7 @@ find_loader() { use_container "$(docker ps --latest --quiet --filter "volume=$st
 give_up_waiting() {
   answer=$(cat "$archive.said" 2>/dev/null | quote_errors)
   if [ -n "$is_trial" ] && ! printf %s "$answer" | grep -Eqi 'denied|authentication|password'; then
-    fail() { echo "runbook: $*. That says nothing about the set: try again when the node is less busy, or raise the stack's timeout" >&2; exit 1; }
+    fail() { echo "runbook: $*. The backup may still be good: try again when the node is less busy, or raise the stack's timeout" >&2; exit 1; }
   fi
   fail_to_start "does not answer $1 within $seconds s: $answer"
 }

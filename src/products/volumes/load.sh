@@ -17,14 +17,14 @@ cat "$archive.said" >&2
 known='ERROR: +((role|database) ".*" already exists|current user cannot be dropped)'
 ! grep -qs '^-- the content of materialized view ' "$archive.inventory" || known="$known|a materialized view stays empty"
 complaints=$(grep -aE '\b(ERROR|FATAL)\b|[Ee]rror:' "$archive.said" | grep -aEv "$known" | quote_errors)
-[ -z "$complaints" ] || printf '%s\n' "warning[@LOAD_COMPLAINED@] the load of $part has skipped what failed: $complaints" >&2
+[ -z "$complaints" ] || printf '%s\n' "warning[@LOAD_COMPLAINED@] the load of $part continued after errors: $complaints" >&2
 rm -f "$archive"
 . ./anonymous.sh
 find_volume "$staging" || fail "volume $staging is gone"
 if [ -z "$(find "$data" ! -type d -print -quit)" ]; then
   loader=$(inspect '{{index .Config.Labels "@SERVICE_LABEL@"}}')
   list_anonymous "@SERVICE_LABEL@=$loader" | sed -n 's/^.* written \(.*\)/runbook: the load has written to \1, which is an anonymous volume/p' >&2
-  fail "$part has no file after the load. Mount it at the very path at which the service keeps its data"
+  fail "$part has no file after the load. Mount it at the exact path where the service keeps its data"
 fi
 if [ "$restart" = ifUnhealthy ] && passes_health_check; then restart=; fi
 [ -z "$restart" ] || docker stop --time "$seconds" "$container" >/dev/null || exit

@@ -19,7 +19,7 @@ export function listStacksFromDifferentMoments(topology: Topology, parts: readon
     const isDumpedInStop = databases.every(({ stopped }) => stopped)
     const files = own.filter(part => !isDatabase(part) && !(isDumpedInStop && part.stopped))
     if (databases.length === 0 || files.length === 0) return []
-    const message = `the files (${listNames(files)}) and the database (${listNames(databases)}) of stack ${stack} are from different moments, and may not agree`
+    const message = `the files (${listNames(files)}) and the database (${listNames(databases)}) of stack ${stack} were saved at different times, and may be inconsistent`
     return { stack, message }
   })
 }

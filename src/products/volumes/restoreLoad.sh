@@ -13,5 +13,5 @@ end_load() {
 ) &
 await_load $! "$volumes" end_load $least_free_mb
 code=$?
-[ -z "$full" ] || fail "the load of $part was ended, since $full. The volume was not replaced. Make room there, or restore onto another node with --to"
+[ -z "$full" ] || fail "the load of $part was aborted, because $full. The volume was not replaced. Free some space there, or restore onto another node with --to"
 exit $code

@@ -14,12 +14,12 @@ require_room() {
   awk -v work="$1" 'NF { split($1, mb, "+"); need[$4] += mb[1]; estimate[$4] += mb[1] + mb[2] }
   NF { free[$4] = $2; spare[$4] = $3; mount[$4] = substr($0, length($1 $2 $3 $4) + 5) } END {
     for (disk in need) if (free[disk] < need[disk] + spare[disk]) {
-      printf "runbook: %s needs %.0f MB on %s, and %d MB to spare, but %.0f MB are free. Make room there\n",
+      printf "runbook: %s needs %.0f MB on %s plus a reserve of %d MB, but %.0f MB are free. Free some space there\n",
         work, need[disk], mount[disk], spare[disk], free[disk] >"/dev/stderr"
       exit 3
     }
     for (disk in need) if (free[disk] < estimate[disk] + spare[disk])
-      printf "warning[@MAY_NOT_FIT@] if the data takes as much room as before, %s needs %.0f MB on %s, and %d MB to spare, but %.0f MB are free. It goes on while there is room\n",
+      printf "warning[@MAY_NOT_FIT@] at its earlier size, %s needs %.0f MB on %s plus a reserve of %d MB, but %.0f MB are free. The load continues while there is space\n",
         work, estimate[disk], mount[disk], spare[disk], free[disk] >"/dev/stderr"
   }'
 }

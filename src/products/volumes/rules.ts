@@ -46,9 +46,9 @@ function checkStopIsChosen(volumesOfStack: readonly Volume[]): readonly Finding[
   if (!database) return []
   const undecided = volumesOfStack.filter(({ decision }) => decision?.copy && decision.stop === undefined)
   return undecided.map(volume => {
-    const message = `the files in volume ${volume.key} and the database in ${database.key} would be saved at different moments, and may not agree`
+    const message = `the files in volume ${volume.key} and the database in ${database.key} would be saved at different times, and may be inconsistent`
     const help =
-      "add 'stop: true' beside 'copy', which stops its services during the backup; or 'stop: false' if they need not agree"
+      "add 'stop: true' beside 'copy' to stop the volume's services during the backup, or 'stop: false' if consistency does not matter"
     return createFinding('RB1472', getVolumePlaybookPath(volume), message, help)
   })
 }
@@ -66,7 +66,7 @@ function findViolation(
   if (decision.disposable) return undefined
   const knownKeys = volumesOfStack.map(known => known.key)
   return [
-    'is mounted by no service of the stack, or another stack decides on it',
+    'is not mounted by any service of the stack, or its backup is defined in another stack',
     knownKeys.length > 0 ? suggestName(key, knownKeys, 'volumes') : 'delete the entry',
   ]
 }
@@ -76,7 +76,7 @@ const withoutDumpOptions = ({ count: _, service: __, ...rest }: VolumeDecision):
 function findContradiction(decision: VolumeDecision): Violation | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
   if (kinds.length !== 1)
-    return [`has ${kinds.join(' and ') || 'no decision'}`, `write exactly one of ${KINDS.join(', ')}`]
+    return [`has ${kinds.join(' and ') || 'no backup setting'}`, `write exactly one of ${KINDS.join(', ')}`]
   if (decision.stop && (decision.database ?? decision.dump))
     return [
       "has 'stop' without 'copy'",

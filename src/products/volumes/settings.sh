@@ -34,7 +34,7 @@ put_settings() {
   root=$(readlink -f "$data")
   read_setting file | while IFS=$(printf '\t') read -r path content; do
     file=$(readlink -m "$root/$path")
-    case $file in "$root"/*) ;; *) fail "the set has a file of settings that lies outside of its volume" ;; esac
+    case $file in "$root"/*) ;; *) fail "the backup has a settings file whose path is outside its volume" ;; esac
     owned=$file
     while [ ! -e "${owned%/*}" ]; do owned=${owned%/*}; done
     (umask 077 && mkdir -p "${file%/*}" && printf %s "$content" | base64 -d >"$file") && chown -R --reference="${owned%/*}" "$owned" || exit

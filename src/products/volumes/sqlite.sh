@@ -8,7 +8,7 @@ list_sqlite() {
 }
 # Settings in ~/.sqliterc, such as `.headers on`, would change the output.
 run_sqlite() { sqlite3 -init /dev/null -batch "$@"; }
-require_sqlite() { command -v sqlite3 >/dev/null || fail "this host lacks the program sqlite3. Install it, as with a 'package' step"; }
+require_sqlite() { command -v sqlite3 >/dev/null || fail "sqlite3 is not installed on this host. Install it, for example with a 'package' step"; }
 count_sqlite() {
   counts=$(if [ -n "$2" ]; then cat "$2"; else list_sqlite "$1"; fi | while IFS= read -r path; do file=$1/$path && statements=$(run_sqlite "$file" "select printf('select count(*) from \"%w\" not indexed;', name) from sqlite_master
     where type = 'table' and rootpage > 0 and name not glob 'sqlite_*'") && printf '%s\n' "$statements" | run_sqlite "$file" || echo failed; done)

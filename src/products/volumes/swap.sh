@@ -7,7 +7,7 @@ volume=$1 staging=$2 stack=$3 copy_id=$4
 swap_volume() {
   if is_filled; then
     docker volume create "$1" >/dev/null && find_volume "$1" && mv -T "$live" "$data" || exit
-    echo "what it replaces is now volume $1"
+    echo "the old data is now in volume $1"
   fi
   mv -T "$staged" "$live" || exit
 }
@@ -24,7 +24,7 @@ swap_folder() {
   else
     mv -T "$live" "$aside" && mv -T "$new" "$live" || exit
   fi
-  rmdir "$aside" 2>/dev/null || echo "what it replaces is now $aside"
+  rmdir "$aside" 2>/dev/null || echo "the old data is now in $aside"
 }
 await_unused "$staging"
 find_volume "$staging" && [ -d "$data" ] || fail "volume $staging is gone"

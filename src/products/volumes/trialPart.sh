@@ -3,7 +3,7 @@
 # shellcheck disable=SC2154
 staging=$1 archive=$2 part=$4
 [ ! -e "$archive.verdict" ] || exit 0
-[ -e "$archive.began" ] || { echo "runbook: the trial's files are gone" >&2; exit 1; }
+[ -e "$archive.began" ] || { echo "runbook: the files of the test restore are gone" >&2; exit 1; }
 is_trial=true
 pass() { printf '%s\n' "passed $took $part: $found${warning:+, but $warning}" >"$archive.verdict"; }
 measure() { took=$(($(date +%s) - $(cat "$1.began"))); }
@@ -20,7 +20,7 @@ code=$?
 [ $code = 3 ] && docker version >/dev/null || exit $code
 # The kernel ends a loader first when the node runs out of memory.
 if [ "$(docker ps --latest --quiet --filter "volume=$staging" | xargs -r docker inspect --format '{{.State.OOMKilled}}')" = true ]; then
-  echo "runbook: the trial of $part has run out of memory. That says nothing about the set" >&2
+  echo "runbook: the test restore of $part ran out of memory. The backup may still be good" >&2
   exit 1
 fi
 measure "$archive" && echo "failed $took $part" >"$archive.verdict"

@@ -8,7 +8,7 @@ extract || exit
 rm -f "$archive"
 if [ "$unit" = files ]; then found=$(find "$data" ! -type d -printf . | wc -c)
 elif command -v sqlite3 >/dev/null; then count_sqlite "$data" || warn_of_uncounted "$part"; found=$rows
-else echo "$part was not counted, since this host lacks the program sqlite3, which the next backup needs" && exit
+else echo "$part was not counted, because this host has no sqlite3, which the next backup needs" && exit
 fi
 # Earlier versions could not count a table whose index has a collation of the application.
 [ "$found" = "$expected" ] || { [ "$unit" = rows ] && [ "$found" -gt "$expected" ]; } || fail "$part has $found $unit, and the backup had $expected"

@@ -15,9 +15,9 @@ find_volume() {
   [ -n "$answer" ] || answer=$(api --write-out ' %{http_code}' "http://localhost/volumes/$1") || exit
   case $answer in
   *' 404') return 1 ;;
-  *'"Options":{"'*) fail "volume $1 has driver options, so its data is no folder on this host" ;;
+  *'"Options":{"'*) fail "volume $1 has driver options, so its data is not a folder on this host" ;;
   *'"Driver":"local"'*'"Mountpoint":"'*' 200') data=${answer##*'"Mountpoint":"'} && data=${data%%'"'*} ;;
-  *) fail "volume $1 is no local volume: $answer" ;;
+  *) fail "volume $1 is not a local volume: $answer" ;;
   esac
   # The file beside a volume's data that tells a restored copy from one that a task has created. It goes with the volume.
   # It is executable while the service has not shown the restored data: a second file would change the time of the volume's birth.

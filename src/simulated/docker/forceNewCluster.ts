@@ -100,7 +100,7 @@ function splitOffOldManagers(simulation: Simulation, host: string, id: string, s
  */
 export function simulateLeaveStaleSwarm(host: string, simulation: Simulation): Exit {
   if (findSwarmIfManagerWithQuorum(simulation, host))
-    return exit(0, 'this host is a manager of a swarm that has a leader: nothing is cleared\n')
+    return exit(0, 'this host is a manager of a swarm that has a leader, so its swarm state is kept\n')
   if (findNodeOfHost(simulation, host))
     simulateSwarmCommand(['swarm', 'leave', '--force'], undefined, host, simulation)
   const state = ensureEngineState(simulation, host)

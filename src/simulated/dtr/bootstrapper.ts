@@ -62,7 +62,7 @@ export function simulateGuardedInstallOrJoin(
   )
   const hasMarker = files[markerPath(id)] !== undefined
   if (leftovers.length > 0 && !hasMarker) {
-    const problem = `parts of replica ${id} are on this host, and no interrupted run explains them`
+    const problem = `this host has leftovers of replica ${id} that are not from an interrupted run`
     return exit(3, '', `runbook: ${problem}:\n  ${leftovers.join('\n  ')}\n`)
   }
   const members = Object.keys(getSimulatedDtr(simulation)?.members ?? {})

@@ -76,7 +76,7 @@ function simulateScript(
     return exit(0, simulation.hosts[host]?.files[`/run/runbook-dtr-${args[0] ?? ''}`] ? 'ours\n' : 'none\n')
   if (scriptName === 'runbook-dtr-webcertificate') {
     if (findRunningReplicaIdOnPort(simulation, host, Number(args[0])) === undefined)
-      return exit(4, '', 'nothing answers with a certificate\n')
+      return exit(4, '', 'no TLS server answers on the port of UCP\n')
     const expiry = getSimulatedDtr(simulation)?.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
     return exit(0, `notAfter=${expiry}\nnames=DNS:dtr.example.com\nend=1\n`)
   }
@@ -123,7 +123,8 @@ function simulateScript(
     case 'runbook-dtr-clear': {
       const { containers } = ensureEngineState(simulation, host)
       const helper = containers['dtr-phase2']
-      if (helper?.exitCode === null) return exit(3, '', 'runbook: dtr-phase2 runs\n')
+      if (helper?.exitCode === null)
+        return exit(3, '', 'runbook: another DTR installer is running (container dtr-phase2)\n')
       Reflect.deleteProperty(containers, 'dtr-phase2')
       return exit(0)
     }
@@ -200,7 +201,7 @@ function simulateReplicaListing(host: string, simulation: Simulation): Exit {
 function simulateRemoveDtrContainersAndVolumes(host: string, simulation: Simulation): Exit {
   const engine = ensureEngineState(simulation, host)
   if (engine.containers['dtr-phase2']?.exitCode === null)
-    return exit(3, '', 'runbook: dtr-phase2 runs: a bootstrapper is at work\n')
+    return exit(3, '', 'runbook: a DTR installer is running (container dtr-phase2)\n')
   const isDtrResource = (name: string): boolean => /^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)
   recordReplicaStopTime(simulation, host)
   removeContainersAndVolumes(engine, isDtrResource)

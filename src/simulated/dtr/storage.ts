@@ -43,7 +43,7 @@ export function simulateStorageMove(
   const dtr = getSimulatedDtr(simulation)
   const [id] = Object.entries(dtr?.members ?? {}).find(([, member]) => member.host === host) ?? []
   if (!dtr || id === undefined || !isReplicaRunning(simulation, id, host))
-    return exit(1, '', 'runbook: DTR does not tell its storage settings\n')
+    return exit(1, '', 'runbook: DTR did not return its storage settings\n')
   if (kind === 'nfs' && !getSimulatedHostStorage(simulation, host).nfs)
     return exit(1, '', `runbook: ${place} cannot be mounted\n`)
   const url = kind === 'nfs' ? `nfs://${place.replace(':/', '/')}` : place

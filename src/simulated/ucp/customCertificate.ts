@@ -79,7 +79,11 @@ function simulateCertificateRestore(simulation: Simulation, host: string, backup
   for (const name of CERTIFICATE_FILES) {
     const backup = volumeFiles?.[`.before-${backupTag}.${name}`]
     if (volumeFiles === undefined || backup === undefined)
-      return exit(1, '', `what was there before ${backupTag} is not kept\n`)
+      return exit(
+        1,
+        '',
+        `cannot roll back: the certificate files from before ${backupTag} are no longer on this host\n`,
+      )
     volumeFiles[name] = backup
   }
   return exit(0)

@@ -71,7 +71,7 @@ export const ucpSimulator: Simulator = (line, host, simulation) => {
   if (scriptName === 'runbook-ucp-webcertificate') {
     const controller = findControllerOnHost(simulation, host)
     if (!controller || String(controller.ucp.controllerPort) !== args[3])
-      return exit(4, '', 'nothing answers with a certificate\n')
+      return exit(4, '', 'no TLS server answers on the port of UCP\n')
     const names = listCertificateNames(simulation, host)
     const text = names.map(name => `${/^[\d.]+$/.test(name) ? 'IP Address' : 'DNS'}:${name}`).join(', ')
     const expiry = controller.ucp.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'

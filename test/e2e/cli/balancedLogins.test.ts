@@ -41,7 +41,7 @@ it("repeats the move of DTR's logins after a cut connection, once the installer'
 it('names the balancer if every attempt is cut', async () => {
   const { screen, runs } = await applyWithFailures(Infinity, 'FATA[0021] aborted')
   expect([screen.code, runs]).toEqual([15, 4])
-  expect(screen.text).toContain('the installer reaches UCP through the load balancer on lb')
+  expect(screen.text).toContain('the installer lost its connection to UCP through the load balancer on lb')
 })
 
 it('neither repeats the step nor blames the balancer after another failure', async () => {

@@ -76,7 +76,7 @@ it('counts untagged manifests on registry 3, and deletes them only with --untagg
   const plan = async (flags: string): Promise<string> =>
     (await current.type(`runbook collect registry-ha.yml --dry-run --commands${flags}`)).text
   const usual = await plan('')
-  expect(usual).toContain('1 manifests without a tag stay, and keep 3 blobs')
+  expect(usual).toContain('1 untagged manifests and their 3 blobs are kept')
   expect(usual).not.toContain('--delete-untagged')
   expect(await plan(' --untagged')).toMatch(/^(?=[^]*RB1067)(?=[^]*--delete-untagged)/)
 })

@@ -222,7 +222,7 @@ describe('a declared service', () => {
     const site = await openSite()
     for (const host of ['e1', 'e2', 'e3'])
       site.answers.set(host, () => 'sh: 1: kv-helth: not found\n\nrunning 127\n')
-    const why = "could not tell its health: 'healthy' calls kv-helth, which was not found"
+    const why = "its health is unknown: 'healthy' calls kv-helth, which was not found"
     expect((await site.type('runbook status site.yml')).text).toMatch(new RegExp(`CANNOT TELL.*${why}`))
     expect(await site.change()).toMatchObject({ code: 12, text: expect.stringContaining(why) as string })
     expect(await site.type('runbook apply site.yml --yes --set size=1')).toMatchObject({
@@ -251,8 +251,11 @@ describe('a declared service', () => {
 
 describe('the declaration', () => {
   it.each([
-    ['kv: { healthy: a, needs: 4 }', 'RB1420]: kv needs 4 members, and has 3'],
-    ['kv: { healthy: a, handOver: b }', "RB1420]: nothing tells on which member of kv 'handOver' is to run"],
+    ['kv: { healthy: a, needs: 4 }', 'RB1420]: kv needs 4 members, but has 3'],
+    [
+      'kv: { healthy: a, handOver: b }',
+      "RB1420]: runbook cannot tell which member of kv is the leader, on which 'handOver' must run",
+    ],
     ['kv: { healthy: a, hosts: [e1, e2] }', 'RB1421]: kv needs all its 2 members'],
     ['kv: { healthy: a, hosts: [e1, e9] }', "no host or role named 'e9'"],
     ['kv: { healthy: a, needs: most }', 'services.kv.needs'],
@@ -288,7 +291,7 @@ describe('the declaration', () => {
     )
     const backup = '\nbackup: { to: { directory: backups } }'
     expect(await plan(uses('e1', ', when: machine.cpus > 1') + backup)).toContain(
-      'no backup has the data of service kv',
+      'the data of service kv is not backed up',
     )
   })
 

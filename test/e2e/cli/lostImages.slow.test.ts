@@ -277,7 +277,7 @@ backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey },
     for (const backupName of ['second', 'third']) {
       const { text } = await succeed(site, `runbook backup create own.yml --backup ${backupName} --yes`)
       expect(text).toContain(
-        `backup ${backupName} is marked, because 2 of 3 tags of set good are gone: team/app:1, team/app:2`,
+        `backup ${backupName} is marked, because 2 of 3 tags of backup good are gone: team/app:1, team/app:2`,
       )
     }
     // A controller may die between the set and its assessment.

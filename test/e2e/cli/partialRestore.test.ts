@@ -116,7 +116,7 @@ it('says how it has checked the layers beside restic, and checks only a reposito
   const restored = await type(0, 'restore site.yml')
   expect(scopes.at(-1)).toBe('page   /srv/images')
   for (const text of [created, restored]) {
-    expect(text).toMatch(/1 of 1 tag found with all layers.*the other layers were looked for in the storage/)
+    expect(text).toMatch(/1 of 1 tag found with all layers.*the other layers were checked in the storage/)
     expect(text).not.toContain('can be pulled')
   }
   setImages({})

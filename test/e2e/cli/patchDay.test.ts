@@ -212,14 +212,14 @@ it('a service that an earlier step has broken only warns', async () => {
   const before = '  - { name: Unmount, hosts: [worker], command: { argv: [/bin/unmount-data] } }'
   makeDue(undefined, { before })
   const text = await type('apply patched.yml --yes').finally(() => setDbBroken(false))
-  expect(text).toContain('service shop_db lacks tasks already')
+  expect(text).toContain('service shop_db is already missing tasks')
   expect([atReboots.length, describeConstraints()]).toEqual([2, PINNED])
 })
 
 it('the next node stays up if a service does not come back', async () => {
   makeDue()
   afterReboot = () => (site.simulation.shared['images'] = { 'db:1': 'crashing' })
-  expect(await type('apply patched.yml --yes', 15)).toContain('not running in full: shop_db')
+  expect(await type('apply patched.yml --yes', 15)).toContain('not fully running: shop_db')
   expect(atReboots).toHaveLength(1)
 })
 

@@ -380,7 +380,7 @@ describe("a cluster's id", () => {
   it('that no member has ever printed does not hold back a corrected setting', async () => {
     const { type, identity, events } = await openSite('withinSeconds: 5', operate)
     identity.isLost = true
-    expect(await type('apply --yes', 15)).toContain("'identity' fails on n1, or prints nothing")
+    expect(await type('apply --yes', 15)).toContain("the 'identity' command fails or prints nothing on n1")
     events.length = 0
     await type('apply --yes --set size=2', 15)
     expect(events).toEqual(['restart@n2', 'restart@n3', 'restart@n1'])

@@ -113,7 +113,7 @@ describe("a drill is judged against production's playbook", () => {
     ])
       await succeed(site, command)
     const { text } = await succeed(site, 'runbook drill report --format json')
-    expect(text.match(/shop_files.*?shop_orders.*?different moments/g) ?? []).toHaveLength(count)
+    expect(text.match(/shop_files.*?shop_orders.*?different times/g) ?? []).toHaveLength(count)
   })
 
   it.each([

@@ -80,7 +80,7 @@ it('says that a service is away if no node meets its new constraint, also with s
   expect(await planChange(shop('worker'), shop('manager'))).toContain(
     'those on nodes that no longer fit may all stop at once',
   )
-  expect(await planChange(shop('worker'), shop('none'))).toContain('the service is away meanwhile')
+  expect(await planChange(shop('worker'), shop('none'))).toContain('the service is down meanwhile')
 })
 
 const HOST_PORT = 'ports: [{ target: 80, published: 80, mode: host }]'

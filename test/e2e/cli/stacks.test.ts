@@ -152,7 +152,7 @@ describe('the life of a stack', () => {
     editFile(site, COMPOSE, 'redis:7', 'redis:8')
     const text = await plan(' --offline --after base/stack.yml')
     expect(text).toContain('web: no task restarts replicas: 2 → 3')
-    expect(text).toContain('cache: tasks restart 1 at a time; the service is away meanwhile')
+    expect(text).toContain('cache: tasks restart 1 at a time; the service is down meanwhile')
     expect(text).toMatch(/interrupts: Deploy stack shop: cache, web \(step \d+\): cache/)
   })
 

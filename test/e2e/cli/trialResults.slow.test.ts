@@ -81,7 +81,7 @@ it('is at risk after a failed trial, until that set or a later one passes', asyn
   expect(text).toMatch(/AT RISK.* The test restore failed: volume shop_orders\..*role "app" does not exist/)
   expect((await run('backup list')).text).toMatch(/shop_orders: FAILED its test restore, .*role "app"/)
   expect((await run('restore --volume orders --backup first --dry-run')).text).toContain(
-    'warning: in backup first, the trial restore of volume shop_orders failed',
+    'warning: in backup first, the test restore of volume shop_orders failed',
   )
   await noteTrial('second', 'orders')
   expect((await run('status')).text).toContain('volumes: ok')
@@ -102,7 +102,7 @@ it('says so if the only backup set for lost data has failed its trial', async ()
   await noteTrial('first', 'orders', 'cut off')
   site.reinstall(['w1'])
   expect((await run('status')).text).toMatch(
-    /this restore may fail, since the trial restore of volume shop_orders failed: cut off/,
+    /this restore may fail, since the test restore of volume shop_orders failed: cut off/,
   )
 })
 
@@ -113,7 +113,7 @@ it('restores each volume from the newest copy that has not failed its trial', as
   site.reinstall(['m1', 'w1', 'w2'])
   const { code, text } = await run('restore')
   expect(code, text).toBe(0)
-  expect(text).toContain('the newer backup second is used only with --backup, because the trial restore of')
+  expect(text).toContain('the newer backup second is used only with --backup, because the test restore of')
   expect(listRows(site.simulation, 'shop_orders')).toEqual(['first'])
   expect(listRows(site.simulation, 'shop_uploads')).toEqual(['first', 'second'])
 })

@@ -27,7 +27,11 @@ describe('a wrong guess that guards nothing', () => {
   it('warns, and restarts DTR no more once it is accepted', async () => {
     const site = await install(noRegistries, noLicenseConfig, noStamps)
     const { text } = await succeed(site, APPLY)
-    for (const start of ['UCP does not list', 'the swarm has no config', "DTR's health reports"])
+    for (const start of [
+      'UCP does not list',
+      'runbook cannot confirm that UCP stored the licence',
+      "DTR's health reports",
+    ])
       expect(text).toContain(`warning[RB1153] ${start}`)
     append(site, 'accept: [{ code: RB1153, query: dtr.registration, reason: all nodes pull }]')
     expect((await succeed(site, 'runbook plan dtr-ha.yml')).text).not.toContain('Register DTR')

@@ -514,7 +514,7 @@ describe('a backup', () => {
   it('without a stop says that files and database are from different moments', async () => {
     await openShop()
     expect(await succeed('backup create FILE --dry-run')).toMatch(
-      /RB1472.*shop_uploads.*shop_orders.*different moments/,
+      /RB1472.*shop_uploads.*shop_orders.*different times/,
     )
   })
 

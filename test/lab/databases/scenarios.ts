@@ -106,7 +106,7 @@ export const scenarios: { readonly [title: string]: Scenario } = {
       expectExit(at, 'restore', code, `--service ${database.name} --backup ${backup}`)
     const backedUp = await backUp(at, '--backup whole')
     await backUpThrough(at, 'head -n -40', '--backup cut')
-    assert.match(await restore('cut', 15), /'load' of \w+ has failed/)
+    assert.match(await restore('cut', 15), /the 'load' command of \w+ failed/)
     for (const { address } of listMembers(at.site))
       await assert.rejects(client.ask(address, 'select 1'), /Can't connect|timeout expired/)
     await client.pauseDuring(async () => {

@@ -50,7 +50,7 @@ tryCases('a restored swarm', cluster, `put nodes 'a|Ready|m1|Leader'`, {
 })
 tryCases("UCP's backup", cluster, `put /etc/group nogroup:x; stub chown ''`, {
   'is refused if its file is empty': `stub curl ': >set/ucp/ucp.tar; cat answer'; put answer '{"auth_token":"t","id":"1","backupState":"SUCCESS"} 200'
-ends 1 back_up_ucp 443 set; says 'is not there'; gone set/ucp.tar`,
+ends 1 back_up_ucp 443 set; says 'but this host has no'; gone set/ucp.tar`,
 })
 
 const images = {

@@ -50,13 +50,13 @@ grep -qx 'set server web/a state drain;set server api/a state drain' asked`,
   'has not drained a server if it refuses, or cannot be asked': `put $haproxy ''; ends 99 set_state drain web/a
 stub socat 'echo Permission denied'; ends 1 set_state drain web/a`,
   'counts the old connections to each server': `stub ss 'echo head; case $* in *a:1) echo open ;; esac'
-ends 1 close_old nginx 0 a:1 b:1; says '1 connections still lead there'`,
+ends 1 close_old nginx 0 a:1 b:1; says '1 connections to the old servers are still open'`,
   'has not loaded a configuration if nothing answers': `offer $nginx; stub curl true; ends 1 load_nginx; never new $nginx`,
   'keeps its configuration if a new name does not resolve': `offer $haproxy; put $haproxy.runbook 'server a lost.example.com:443'
 stub getent false; ends 1 load_haproxy; says 'does not resolve'; never lost $haproxy; gone calls`,
   'is not idle if it cannot be asked': 'ends 99 await_idle 5 web/a',
   'ends no process unless it knows the new one': `stub ss 'echo head; echo open'; ends 1 close_old haproxy 0 a:1; never ended out`,
-  'fails if old connections stay open': `stub ss 'echo head; echo open'; ends 1 close_old nginx 0 a:1; says 'still lead there'`,
+  'fails if old connections stay open': `stub ss 'echo head; echo open'; ends 1 close_old nginx 0 a:1; says 'to the old servers are still open'`,
   'has not ended its old connections if they cannot be listed': 'stub ss false; ends 1 close_old nginx 0 a:1',
   'must reach every registry': `stub curl 'case $* in *//bad*) echo 503 ;; *) echo 401 ;; esac'; reach good:1; ends 1 reach bad:1 good:1`,
   'is not replaced if it does not stop': 'stub systemctl false; ends 1 replace haproxy touch new; gone new',

@@ -60,7 +60,7 @@ printf '203.0.113.2 ldap\\n198.51.100.2 ldap\\n' >/run/names; refresh; ask 203.0
     )
     expect([answers, stderr]).toEqual([
       ['dropped'],
-      expect.stringContaining('m1.invalid has no address here'),
+      expect.stringContaining('m1.invalid does not resolve on this host'),
     ])
   })
 })

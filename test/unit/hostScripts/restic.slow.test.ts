@@ -33,7 +33,7 @@ const SUMMARY = `put answer '{"message_type":"summary","snapshot_id":"0123"}'`
 
 tryCases('a backup with restic', standIn, `${given}\n${SUMMARY}; put volumes/v/_data/f one`, {
   'fails if restic fails without naming a file, or names no snapshot': `export CODE=3; ends 3 save-volume v; never snapshot/1 out
-    CODE=0; : >answer; ends 3 save-output a.dump true; says 'named no snapshot'`,
+    CODE=0; : >answer; ends 3 save-output a.dump true; says 'reported no snapshot id'`,
   'waits for a volume that must be unused': `stub docker 'echo web'; stub seq 'echo 1'
     ends 3 save-volume v stopped; says 'still in use by web'; gone calls`,
   'refuses a storage that is not mounted': `mkdir storage

@@ -145,5 +145,5 @@ const clusterId = createHash('sha256').update('ours').digest('hex').slice(0, 12)
 tryCases("a member's identity", { note: toShell(buildRecordClusterIdOp(service, member, clusterId)) }, '', {
   'is noted only if it is that of the others': `put cluster theirs; ends 1 note; gone ${NOTES_DIR}/db
 put cluster ours; note; grep -q ${clusterId} ${NOTES_DIR}/db`,
-  'is not read from a command that fails': `stub cat 'echo ours; false'; ends 1 note; says 'fails on this member'`,
+  'is not read from a command that fails': `stub cat 'echo ours; false'; ends 1 note; says 'fails or prints nothing on this member'`,
 })

@@ -17,7 +17,7 @@ lists '<Key>v2/repositories/shop/a</Key>'; has out some`,
 
 tryCases("a registry's maintenance", { collect: collectInContainerScript, read_only: setModeScript }, '', {
   'fails with its collector, even after the count': `ends 2 collect sh -c 'echo 3 blobs marked, 1 blobs eligible; printf denied; exit 2'; says denied; has out ''`,
-  'invents no count': `ends 0 collect true; says 'did not say'`,
+  'invents no count': `ends 0 collect true; says 'did not report'`,
   'switches the read-only mode and nothing else': `config=/etc/docker/registry/config.yml; put $config '    readonly: { enabled: false }\n    other: { enabled: false }'
 read_only true; has $config '    readonly: { enabled: true }\n    other: { enabled: false }'`,
 })

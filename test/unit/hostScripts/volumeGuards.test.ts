@@ -62,7 +62,7 @@ tryCases('a snapshot of SQLite', { ...engine, ...sqlite }, DATABASE, {
   "has its database's mode":
     'chmod 600 $file; snapshot db >a.tar; tar -xpf a.tar; has a.db copy; mode a.db 600',
   'is not archived if it broke off': `export CODE=1; ends 3 snapshot db; has out ''`,
-  "is not begun on Docker's disk if that is nearly full": `export FREE=1024; ends 3 snapshot db; says 'Make room'`,
+  "is not begun on Docker's disk if that is nearly full": `export FREE=1024; ends 3 snapshot db; says 'Free some space'`,
   'must come back with no fewer rows': `tar -C v/db/_data -cf a.tar .; cp a.tar b.tar; ends 3 unpack new a.tar 6 db rows; ends 0 unpack new b.tar 4 db rows`,
 })
 

@@ -93,7 +93,7 @@ describe('certificates that a playbook brings', () => {
     [
       'an intermediate one is missing',
       () => listProblems(text('server.pem'), text('server.key')),
-      "RB0215 'server' was issued by 'between', which neither follows it in the file nor is in 'ca'",
+      "RB0215 the issuer of 'server', 'between', is neither next in the file nor in 'ca'",
     ],
     [
       'the own one is not the first',
@@ -103,17 +103,17 @@ describe('certificates that a playbook brings', () => {
     [
       'it is for clients only',
       () => listProblems(text('client.pem', 'between.pem'), text('client.key')),
-      "RB0215 'client' is not for servers",
+      "RB0215 the extended key usage of 'client' does not allow use by a server",
     ],
     [
       'the key is that of another',
       () => listProblems(text('server.pem', 'between.pem'), text('root.key')),
-      "RB0218 this is the key of another certificate, not of 'server'",
+      "RB0218 this private key does not belong to the certificate 'server'",
     ],
     [
       'the key is none',
       () => listProblems(text('server.pem', 'between.pem'), 'secret'),
-      'RB0218 this is no private key in PEM form',
+      'RB0218 this is not a private key in PEM format',
     ],
     [
       'it is for another name',
@@ -143,7 +143,7 @@ describe('certificates that a playbook brings', () => {
     const old = text('server.pem', 'between.pem')
     issue('root', undefined, ['basicConstraints=critical,CA:TRUE'])
     expect(listProblems(old, undefined)).toEqual([
-      "RB0215 'between' was signed with another key than that of the 'root' given here",
+      "RB0215 the signature of 'between' does not match the given CA certificate 'root'",
     ])
   })
 })

@@ -25,8 +25,8 @@ it.each([
   ['data: { copy: /etc/ }', 'a restore would empty'],
   ['data: { copy: /var/lib/db/.. }', 'a restore would empty'],
   ['data: { dump: a, load: b, folder: /home }', 'a restore would empty'],
-  ['data: { dump: a }', 'never restored'],
-  ['data: { copy: /db, disposable: true }', "does not go with 'disposable'"],
+  ['data: { dump: a }', 'no command to restore its dump'],
+  ['data: { copy: /db, disposable: true }', "cannot be combined with 'disposable'"],
   ['data: { dump: a, load: b, reset: c }', "'reset' without 'live'"],
   ['bootstrap: a', "without 'position'"],
 ])('a service with `%s` is refused', (keys, message) => {

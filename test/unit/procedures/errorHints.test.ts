@@ -48,7 +48,7 @@ describe('meaningOf', () => {
     ['listen tcp 0.0.0.0:443: bind: address already in use', /that port/],
     ['nginx: [emerg] bind() to 0.0.0.0:80 failed (98: Address already in use)', /that port/],
     ['[ALERT] Starting frontend web: cannot bind socket (Address already in use) [0.0.0.0:80]', /that port/],
-    ['UCP refused the login of its administrator', /day of the backup/],
+    ['UCP refused the login of its administrator', /time of the backup/],
   ])('%s', (line, means) => expect(findHintForErrorOutput([line])).toMatch(means))
 
   it('takes the newest line that is known, and says nothing of others', () => {
@@ -99,7 +99,7 @@ it.each([
   ],
   ['mount.nfs: access denied by server while mounting 10.0.0.9:/export/dtr', /does not export this path/],
   ['mount.nfs: Protocol not supported', /nfsvers/],
-  ['ls: cannot access /srv/images: Stale file handle', /mounts it again/],
+  ['ls: cannot access /srv/images: Stale file handle', /remounts the export/],
   ['sh: 12: cannot create /mnt/.runbook-site.d1.new: Permission denied', /no_root_squash.*chown/],
   ['Get https://dtr.example.com/v2/: unauthorized: incorrect username or password', /password/],
 ])('knows what %s means', (line, means) => {

@@ -47,5 +47,5 @@ it('holds hosts to the rules of a cluster only where there is one', () => {
   const clone = { hostname: 'localhost', curl: false, root: true }
   const seen = new Map(['a', 'b'].map(host => [factKey({ fact: 'os.machine', host }), clone]))
   expect(checkOperatingSystems(topology, seen)).toEqual([])
-  expect(() => read(STEPS.replace('port: 22032', 'port: 22031'))).toThrow("'b' has the address of 'a'")
+  expect(() => read(STEPS.replace('port: 22032', 'port: 22031'))).toThrow("'b' has the same address as 'a'")
 })

@@ -73,7 +73,7 @@ describe('the size of a plan and of its comment', () => {
     expect(words).toContain('/etc/haproxy/haproxy.cfg: +3 -1')
     expect(words).toContain('+ server d3 198.51.100.23:443')
     expect(words).toContain('Not caused by this change: 1 note (RB0615).')
-    expect(text + comment).not.toContain('only one balancer host')
+    expect(text + comment).not.toContain('only one load balancer')
   })
 
   it('for one SSH key less', async () => {

@@ -55,9 +55,9 @@ export function compareServices(
 export function describeRestart({ restarts, atOnce, away: hasDowntime }: ServiceDifference): string {
   if (restarts === false) return hasDowntime ? 'all tasks stop' : 'no task restarts'
   const dependsOnNodes = restarts === undefined
-  const which = dependsOnNodes ? 'tasks on nodes that no longer fit restart' : 'tasks restart'
+  const which = dependsOnNodes ? 'tasks restart on nodes that no longer match' : 'tasks restart'
   const pace = atOnce === 0 ? 'all at once' : `${atOnce} at a time`
-  const downtime = `; the service ${dependsOnNodes ? 'may be' : 'is'} away meanwhile`
+  const downtime = `; the service ${dependsOnNodes ? 'may be' : 'is'} down meanwhile`
   return `${which} ${pace}${hasDowntime ? downtime : ''}`
 }
 

@@ -31,4 +31,4 @@ loadBalancer:
   ucp: { name: ucp.example.com, port: 8443 }
   dtr:
     name: dtr.example.com
-    bind: 198.51.100.10  # ! RB0633 not on the shared address
+    bind: 198.51.100.10  # ! RB0633 not on the shared IP address

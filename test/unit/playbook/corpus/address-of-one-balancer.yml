@@ -25,7 +25,7 @@ storage:
   url: nfs://198.51.100.40/export/dtr
 loadBalancer:
   kind: haproxy
-  hosts: [lb1]  # ! RB0615 list two balancer hosts
+  hosts: [lb1]  # ! RB0615 list two load balancer hosts
   address: 198.51.100.8  # ! RB0632 no other host takes over
   ucp: { name: ucp.example.com, port: 8443 }
   dtr: { name: dtr.example.com }

@@ -25,6 +25,6 @@ storage:
   url: nfs://198.51.100.40/export/dtr
 loadBalancer:
   kind: haproxy
-  hosts: [lb1]  # ! RB0615 list two balancer hosts
+  hosts: [lb1]  # ! RB0615 list two load balancer hosts
   ucp: { name: ucp.example.com, port: 8443 }
   dtr: { name: dtr.example.com }

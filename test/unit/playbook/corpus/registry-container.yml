@@ -5,7 +5,7 @@ hosts:
 registry:
   hosts: [r1]
   version: '3'
-  image: mirror.example.com:5000/library/registry:2.8.3 # ! RB1010 the image has registry 2.8.3, and 'version' is 3
+  image: mirror.example.com:5000/library/registry:2.8.3 # ! RB1010 the image contains registry 2.8.3, but 'version' is 3
   port: 443 # ! RB1011 a container that runs as user 5000 cannot listen on port 443
   secret: env:REGISTRY_SECRET
   externalUrl: https://registry.example.com

@@ -3,4 +3,4 @@ stacks:
   shop:
     files: [files/data.compose.yml]
     volumes:
-      order: { copy: true }  # ! RB1440 is mounted by no service
+      order: { copy: true }  # ! RB1440 is not mounted by any service

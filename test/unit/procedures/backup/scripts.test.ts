@@ -324,7 +324,10 @@ describe('what a bootstrapper prints', () => {
     const run = (command: string) =>
       one.run(scripts.SAVE_STDOUT, [one.at('spool'), 'dtr.tar', 'sh', '-c', command])
     expect(await run('echo half; exit 1')).toMatchObject({ code: 1 })
-    expect(await run('true')).toMatchObject({ code: 1, stderr: 'runbook: nothing was printed\n' })
+    expect(await run('true')).toMatchObject({
+      code: 1,
+      stderr: 'runbook: the backup command wrote no data\n',
+    })
     expect(existsSync(one.at('spool/dtr.tar'))).toBe(false)
     expect(await run('cat; echo whole')).toMatchObject({ code: 0, stdout: '' })
     expect(readFileSync(one.at('spool/dtr.tar'), 'utf8')).toBe('whole\n')
@@ -446,7 +449,7 @@ describe('an archive of the images', () => {
     const df = `printf 'Filesystem 1024-blocks Used Available\\nx 9 9 1024000\\n'`
     expect(await archive({ df })).toMatchObject({
       code: 3,
-      stderr: expect.stringContaining('name a larger disk as backup.spool') as string,
+      stderr: expect.stringContaining('set backup.spool to a larger disk') as string,
       spool: [],
     })
   })

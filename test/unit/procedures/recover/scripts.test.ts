@@ -218,7 +218,7 @@ describe("UCP's databases alone", () => {
     ])
     expect({ code, stdout }).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('known to happen') as string,
+      stdout: expect.stringContaining('known Docker error') as string,
     })
     expect(await one.calls(/systemctl|docker run/)).toHaveLength(3)
   })
@@ -322,7 +322,7 @@ describe('clearing an old manager', () => {
     await leads.sh('echo active > $1/state; touch $1/leader')
     expect(await leads.run(CLEAR_MANAGER_SCRIPT, [])).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('nothing is cleared') as string,
+      stdout: expect.stringContaining('its swarm state is kept') as string,
     })
     expect(await leads.calls(/leave| rm /)).toEqual([])
     expect(await leads.calls(/sleep/)).toHaveLength(12)

@@ -86,7 +86,7 @@ describe('an address that balancers share', () => {
       item: `load balancer: ${IP}`,
       host: 'lb1',
       state: 'ok',
-      detail: 'lb1 has it',
+      detail: 'lb1 has the address',
     })
   })
 
@@ -120,11 +120,14 @@ describe('an address that balancers share', () => {
       balancerStatus(topology, await observe(topology, createSetup(topology, simulation)))[0]
     expect(await readActual()).toMatchObject({
       state: 'degraded',
-      detail: 'lb1 and lb2 have it at once: they do not hear each other (VRRP, IP protocol 112)',
+      detail: 'lb1 and lb2 have the address at once: VRRP (IP protocol 112) does not pass between them',
     })
     for (const host of ['lb1', 'lb2'])
       Object.assign(getOsState(simulation, host).services['haproxy'] ?? {}, { active: false })
-    expect(await readActual()).toMatchObject({ state: 'degraded', detail: 'no balancer has it' })
+    expect(await readActual()).toMatchObject({
+      state: 'degraded',
+      detail: 'no load balancer has the address',
+    })
   })
 
   it('goes to the balancer that reaches members, and stays where neither does', () => {
@@ -150,7 +153,9 @@ describe('an address that balancers share', () => {
     expect(loadBalancer.findings(topology, facts)).toMatchObject([
       { code: 'RB0638', severity: 'error', host: 'lb2' },
     ])
-    expect(balancerStatus(topology, facts)[0]?.detail).toBe('lb1 has it, but it cannot be reached from lb2')
+    expect(balancerStatus(topology, facts)[0]?.detail).toBe(
+      'lb1 has the address, but it is unreachable from lb2',
+    )
   })
 
   it('stays while NGINX takes the place of HAProxy, which answers on the same loopback port', async () => {
@@ -251,14 +256,14 @@ describe('what speaks against an address', () => {
   }
   it('in the playbook', () => {
     expect(codes(IP)).toEqual([])
-    expect(codes('198.51.100.300')).toEqual(["RB0631 '198.51.100.300' is no IP address"])
-    expect(codes('198.51.100.8/33')).toEqual(["RB0631 '198.51.100.8/33' is no IP address"])
-    expect(codes('198.51.100.9')).toEqual(["RB0631 198.51.100.9 is the address of 'lb2' itself"])
+    expect(codes('198.51.100.300')).toEqual(["RB0631 '198.51.100.300' is not an IP address"])
+    expect(codes('198.51.100.8/33')).toEqual(["RB0631 '198.51.100.8/33' is not an IP address"])
+    expect(codes('198.51.100.9')).toEqual(["RB0631 198.51.100.9 is already the address of host 'lb2'"])
     expect(codes(IP, {}, ['lb1'])).toEqual([
-      "RB0632 'lb1' is the only balancer: if it fails, no other host takes over 198.51.100.8",
+      "RB0632 'lb1' is the only load balancer: if it fails, no other host takes over 198.51.100.8",
     ])
     expect(codes(IP, { dtr: { name: 'x', port: 443, bind: '198.51.100.10' } })).toEqual([
-      "RB0633 the balancers listen for 'dtr' on 198.51.100.10 and not on the shared address 198.51.100.8",
+      "RB0633 the load balancers listen for 'dtr' on 198.51.100.10, not on the shared IP address 198.51.100.8",
     ])
   })
 
@@ -399,11 +404,11 @@ describe('before keepalived first starts on a host', () => {
     ['a free address and a free number', ['192.0.2.10', 51, 'FAILED'], ''],
     ['an address whose holder is heard', ['192.0.2.98', 77, 'lladdr 02:00:00:00:00:01 REACHABLE'], ''],
     ['the same in VRRP 2', ['192.0.2.97', 79, 'lladdr 02:00:00:00:00:01 REACHABLE'], ''],
-    ['a number that another one has', ['192.0.2.10', 77, 'FAILED'], 'has the number 77'],
+    ['a number that another one has', ['192.0.2.10', 77, 'FAILED'], 'VRRP router ID 77 is already used'],
     [
       'an address whose holder is not heard',
       ['192.0.2.10', 51, 'lladdr 02:00:00:00:00:01 REACHABLE'],
-      'let IP protocol 112 (VRRP) pass',
+      'allow IP protocol 112 (VRRP) between them',
     ],
     ['nobody who could listen', ['192.0.2.10', 51, 'FAILED', 1], 'could not listen'],
   ] as const)('meets %s', async (_, [ip, id, has, listens], refusal) => {

@@ -198,7 +198,7 @@ describe.skipIf(why !== undefined)('the real keepalived with our files', () => {
     client.must(['ip', 'address', 'add', `${IP}/24`, 'dev', 'br0'])
     const refused = share('lb1')
     expect(refused.code).toBe(4)
-    expect(refused.stderr).toContain(`somebody has ${IP}`)
+    expect(refused.stderr).toContain(`another machine has ${IP}`)
     client.must(['ip', 'address', 'delete', `${IP}/24`, 'dev', 'br0'])
     expect(share('lb1')).toMatchObject({ code: 0, stderr: '' })
   })

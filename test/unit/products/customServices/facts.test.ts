@@ -54,7 +54,7 @@ it.each([
   ['redis-clii ping | grep -q PONG', 'calls redis-clii, which was not found'],
   ['etcdctll >/dev/null 2>&1', 'could not be run (exit code 127)'],
   ['echo "open', 'has a syntax error'],
-  ['grep --quite x /dev/null', 'printed its usage'],
+  ['grep --quite x /dev/null', 'printed a usage message'],
 ])('cannot tell with `%s`', (command, why) => {
   expect(ask(command)).toEqual({
     unit: 'running',

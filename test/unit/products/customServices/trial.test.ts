@@ -44,7 +44,7 @@ describe.skipIf(!canIsolate)("the trial of a service's dump", () => {
       rows(7),
       /^warning\[RB1463\].*\npassed .*, but the backup had 10\n$/,
     ],
-    ['fails for an empty dump', '', /says 0 after the load, and the backup had 10\nfailed /],
+    ['fails for an empty dump', '', /reports 0 after the load, but the backup had 10\nfailed /],
     ['fails with the error of the load', 'ERROR: no role\n', /has failed: ERROR: no role\nfailed /],
   ])('%s', (_, dump, printed) => expect(tryDump(dump)).toEqual([0, matching(printed)]))
 

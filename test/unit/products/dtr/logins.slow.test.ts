@@ -214,7 +214,7 @@ describe('where DTR cannot use a balanced name, a warning names the weak point',
     ['unresolved', 'does not resolve'],
     ['hosts-file', 'is in /etc/hosts'],
     ['unreachable', 'accepts no connection'],
-    ['untrusted', 'answers with a certificate that lacks this name'],
+    ['untrusted', 'serves a certificate that is not for this name'],
   ])('the name is %s', (obstacle, words) => {
     it.each([['d2'], ['d1, d2, d3']])('on %s of a running cluster', async hosts => {
       const { changed, warnings } = await apply(block(copyCluster(M1), obstacle, hosts.split(', ')))

@@ -61,7 +61,7 @@ describe('the wrapper of install and join', () => {
     )
     const again = await one.go()
     expect(again.code).toBe(0)
-    expect(again.stdout).toContain('clearing what an interrupted run left')
+    expect(again.stdout).toContain('removing the leftovers of replica')
     expect((await one.sh('ls $1/containers $1/volumes; cat $1/ran')).stdout).toBe(
       `${one.dir}/containers:\n\n${one.dir}/volumes:\ndtr-rethink-ffffffffffff\nran\nran\n`,
     )
@@ -91,7 +91,7 @@ describe('the wrapper of install and join', () => {
     const begun = `until [ -e ${one.dir}/containers/dtr-phase2 ]; do sleep 0.1; done`
     const script = `sh -c "$0" x ${ID} docker run --rm IMAGE join & ${begun}; kill -TERM $!; wait $!`
     const { code, stderr } = await one.run(`set -- "$1"; ${script.replace('"$0"', '"$1"')}`, [one.script])
-    expect([code, stderr]).toEqual([143, expect.stringContaining('ended before its time') as string])
+    expect([code, stderr]).toEqual([143, expect.stringContaining('was stopped early') as string])
     expect((await one.sh('ls $1/containers; ls $1/mark-0*')).stdout).toBe(`${one.dir}/mark-${ID}\n`)
   })
 

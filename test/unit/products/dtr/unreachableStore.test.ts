@@ -32,7 +32,10 @@ describe('an object store that the registry cannot reach', () => {
   it('fails the step that sets it, with the reason, before anybody joins', () => {
     const [[id, failure] = []] = failures(broken)
     expect(id).toBe('dtr.storage@d1')
-    expect(failure).toMatchObject({ why: 'goal-not-met', reason: '503 storage: registry is not reachable' })
+    expect(failure).toMatchObject({
+      why: 'goal-not-met',
+      reason: 'it answers with HTTP 503: storage: registry is not reachable',
+    })
     expect(Object.keys(getSimulatedDtr(broken.simulation)?.members ?? {})).toHaveLength(1)
   })
 

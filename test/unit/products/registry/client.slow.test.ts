@@ -75,7 +75,7 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
   it('tells members that disagree on the secret', async () => {
     expect(await tryThrough(['r1', 'odd'])).toEqual({
       pull: 'ok',
-      push: 'the members disagree on the secret (HTTP 404)',
+      push: 'the registry hosts have different values of registry.secret (HTTP 404)',
     })
   })
 
@@ -83,7 +83,7 @@ describe.skipIf(missing !== undefined)('the client of status, before real regist
     expect((await tryThrough(['r1'], 'user = "alice:wrong"\n'))?.pull).toBe(
       "the playbook's login is refused (HTTP 401)",
     )
-    expect((await tryThrough([]))?.pull).toContain('a balancer without a member')
+    expect((await tryThrough([]))?.pull).toContain('the load balancer may have no healthy server')
   })
 
   it('reads the secret and the storage that a member runs with', async () => {

@@ -58,7 +58,7 @@ describe('a storage that was copied by hand', () => {
 
   it('is refused if a tag has moved since', async () => {
     expect(await listRefusals(onNewExport, copyByHand({ 'team/app:2': 'sha256:0' }))).toEqual([
-      expect.stringMatching(/^RB1057 .* a tag names another image/),
+      expect.stringMatching(/^RB1057 .* a tag points to a different image/),
     ])
   })
 

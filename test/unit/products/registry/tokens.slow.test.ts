@@ -63,7 +63,7 @@ describe.skipIf(missing !== undefined)('a real registry with a token server', ()
     const elsewhere = server.spec.realm.replace('/token', '/other')
     expect(await push(elsewhere, own)).toMatchObject({
       code: 22,
-      stderr: expect.stringMatching(/does not send its clients to/) as string,
+      stderr: expect.stringMatching(/does not refer clients to the token server/) as string,
     })
     expect(server.given).toHaveLength(before)
   })

@@ -14,7 +14,7 @@ function toSpec(keys: string): ServiceSpec {
   return normalizeSpec(reading.stack.services[0]?.spec as ServiceSpec)
 }
 
-const AWAY = 'tasks restart 1 at a time; the service is away meanwhile'
+const AWAY = 'tasks restart 1 at a time; the service is down meanwhile'
 const three = (keys: string): string => `deploy: { replicas: 3, ${keys} }`
 
 describe('an edit of a service', () => {
@@ -37,7 +37,7 @@ describe('an edit of a service', () => {
       three('update_config: { parallelism: 0 }'),
       `user: a, ${three('update_config: { parallelism: 0 }')}`,
       'user: is set',
-      'tasks restart all at once; the service is away meanwhile',
+      'tasks restart all at once; the service is down meanwhile',
     ],
     [
       'deploy: { update_config: { order: start-first } }',
