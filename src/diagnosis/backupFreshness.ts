@@ -90,10 +90,10 @@ function explainRepositoryFlaw(topology: Topology, facts: Facts): string | undef
   const { damageFoundBy, lacksSetFiles, failedPrunings } =
     findRepositoryHealth(topology, facts) ?? UNCHECKED_REPOSITORY
   if (damageFoundBy) return `${damageFoundBy} has found damage in the restic repository`
-  if (lacksSetFiles) return "the restic repository lacks the last set's own files"
+  if (lacksSetFiles) return "the restic repository is missing the last backup's own files"
   const isPruned = topology.backup?.keep !== undefined && topology.backup.restic?.mayDelete
   return isPruned && failedPrunings > 1
-    ? `the last ${failedPrunings} prunings of the restic repository have failed`
+    ? `the last ${failedPrunings} attempts to prune the restic repository failed`
     : undefined
 }
 
@@ -197,7 +197,7 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   if (damage !== undefined && isMissing)
     flaws.push({ is: 'missing', set: backupName, text: `backup ${backupName} ${damage}` })
   else if (damage !== undefined)
-    flaws.push({ is: 'damaged', set: backupName, text: `set ${backupName} is damaged: ${damage}` })
+    flaws.push({ is: 'damaged', set: backupName, text: `backup ${backupName} is damaged: ${damage}` })
   const ofRepository = explainRepositoryFlaw(topology, facts)
   if (ofRepository !== undefined) flaws.push({ is: 'repository', set: backupName, text: ofRepository })
   return flaws.length > 0 ? flaws : listDataLackingInBackup(topology, facts, records)
@@ -268,7 +268,7 @@ function listFailedTrials(topology: Topology, records: readonly BackupRecord[]):
     const { backupName } = last
     const failure = isCopyIncomplete(last) ? last.warning : last.failure
     if (failure === undefined) return []
-    const text = `in set ${backupName}, ${describeFailedTrial(dataName, failure)}`
+    const text = `in backup ${backupName}, ${describeFailedTrial(dataName, failure)}`
     return { is: 'trial', set: backupName, text, data: dataName }
   })
 }
@@ -309,7 +309,7 @@ function listUnacceptedLossMarks(
     .map(({ part, why, hasShrunk }) => ({
       is: 'marked',
       set: backupName,
-      text: `set ${backupName} is marked, because ${why}`,
+      text: `backup ${backupName} is marked as suspect, because ${why}`,
       data: part,
       ...(hasShrunk && { hasShrunk }),
     }))

@@ -19,7 +19,7 @@ export const badBackupRemedies: readonly Remedy[] = [
     when: d => d.backup === 'showsDataLoss' && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
     say: () =>
-      `inspect the data. If it is lost, restore it with --volume or --service. If it is back, make a backup. If it was deleted on purpose, accept ${DATA_LOST} for one backup`,
+      `inspect the live data. If it is lost, restore it with --volume or --service. If it is present again, make a backup. If it was deleted on purpose, accept ${DATA_LOST} for one backup`,
   },
 ]
 
@@ -40,7 +40,7 @@ export const bringDataBack: Omit<Remedy, 'when'> = {
   aside: warnAgainstApply,
   say({ data }) {
     if ('mayBeInRepository' in data) return 'fetch the backups from the restic repository'
-    if (data.is !== 'lost') return 'make the backup store readable, and do not install anything until it is'
+    if (data.is !== 'lost') return 'make the backup store readable, and install nothing until then'
     if ('help' in data.wayBack) return data.wayBack.help
     const risk = data.failedTrial
       ? `. There is no better backup, but this restore may fail, since ${data.failedTrial}`

@@ -104,7 +104,7 @@ export function readBalancers(
       is: { active: true },
     } as const
     return {
-      reason: isDown ? `${balancerPrograms[spec.kind].label} does not run` : undefined,
+      reason: isDown ? `${balancerPrograms[spec.kind].label} is not running` : undefined,
       isOutOfService: spec.address !== undefined && checkFails(keepalived, facts),
     }
   }

@@ -41,7 +41,7 @@ export function renewCertificate(state: 'ended' | 'ending'): Remedy {
     when: d => find(d) !== undefined,
     say(d) {
       const { item, section } = find(d) ?? {}
-      if (!section) return `renew the ${item}, in the service or proxy that serves it`
+      if (!section) return `renew the ${item} in the service or proxy that serves it`
       return `get a new ${item} from your certificate authority, name its files in '${section}.certificates', and run \`runbook apply FILE\``
     },
   }
@@ -49,26 +49,26 @@ export function renewCertificate(state: 'ended' | 'ending'): Remedy {
 
 const WAYS_TO_ROOM = {
   engine:
-    "`docker system df` there shows what fills the disk, and `runbook prune-images FILE` removes the stacks' old images",
+    "`docker system df` on that host shows the disk usage, and `runbook prune-images FILE` removes the stacks' old images",
   volume: 'enlarge the disk, or delete data',
-  storage: "enlarge the storage, or delete images and collect the registry's garbage",
-  backups: "enlarge the backups' disk, or lower 'backup.keep'",
+  storage: "enlarge the storage, or delete images and run the registry's garbage collection",
+  backups: "enlarge the backup disk, or lower 'backup.keep'",
 }
 
 export const makeRoom: Remedy = {
   when: d => Boolean(d.lowDisks?.length) && d.fullDisks.length === 0 && !d.isStorageFull,
   say: ({ lowDisks: [disk] = [] }) =>
-    `make room on ${disk?.host ?? 'this machine'}: ${WAYS_TO_ROOM[disk?.of ?? 'volume']}`,
+    `free disk space on ${disk?.host ?? 'this machine'}: ${WAYS_TO_ROOM[disk?.of ?? 'volume']}`,
 }
 
 export const clearFullDisks: Remedy = {
   when: d => d.fullDisks.length > 0,
-  say: d => `make room on ${d.fullDisks.join(', ')}: ${WAYS_TO_ROOM.engine}`,
+  say: d => `free disk space on ${d.fullDisks.join(', ')}: ${WAYS_TO_ROOM.engine}`,
 }
 
 export const letClientIn: Remedy = {
   when: d => d.isClientLockedOut,
   say: () =>
-    "if a setting locks the client out, revert it in the playbook and apply. Otherwise check 'client'",
+    "if a setting locks the test client out, revert it in the playbook and apply. Otherwise check the playbook's 'client'",
   isHint: true,
 }

@@ -59,12 +59,18 @@ function listNodeSettings(topology: Topology): readonly Setting[] {
   const engineQueries = docker.hosts.map(host => engineQuery(topology, host))
   const settings = engineQueries
     .map(query =>
-      defineSetting('docker.version', "the engine's version", query, { asWanted: true }, { running: true }),
+      defineSetting(
+        'docker.version',
+        'the Docker Engine version',
+        query,
+        { asWanted: true },
+        { running: true },
+      ),
     )
     .map(lingering)
   for (const host of [...managers, ...workers]) {
     const role = { state: 'active', manager: managers.includes(host) }
-    settings.push(defineSetting(getClusterSectionName(topology), 'its role', swarmQuery(host), role))
+    settings.push(defineSetting(getClusterSectionName(topology), 'the swarm role', swarmQuery(host), role))
     if (!ucp) continue
     const { version } = ucp
     settings.push(
@@ -113,7 +119,9 @@ function listRegistrySettings(topology: Topology): readonly Setting[] {
         { asWanted: true },
         { serves: true },
       ),
-      ...digests.map(valueCheck => lingering({ key: 'registry', name: "the registry's files", valueCheck })),
+      ...digests.map(valueCheck =>
+        lingering({ key: 'registry', name: "the registry's configuration files", valueCheck }),
+      ),
     ]
   })
 }
@@ -127,14 +135,14 @@ function listBalancerSettings(topology: Topology): readonly Setting[] {
     const query = balancerQuery(spec.kind, host)
     const ports = pools.map(({ product, port }) => ({
       key: `loadBalancer.${product}`,
-      name: `the balancer's port for ${product}`,
+      name: `the load balancer's port for ${product}`,
       valueCheck: toCheck(factQuery(listeningFact, host, { port }), { listening: true }),
       healthCheck: toCheck(query, {}),
     }))
     return [
-      defineSetting('loadBalancer.kind', "the balancer's program", query, {}),
+      defineSetting('loadBalancer.kind', 'the load balancer software', query, {}),
       ...ports,
-      defineSetting('loadBalancer', "the balancer's configuration", query, { description }),
+      defineSetting('loadBalancer', "the load balancer's configuration", query, { description }),
     ]
   })
 }
@@ -230,7 +238,7 @@ export function listEvidenceAgainstTopology(
   return [
     ...candidateSettings.filter(setting => isWrongOnHealthyMember(setting, facts)),
     ...listSettingsOnlyInFirst(alternative, candidate).filter(isInEffectInstead),
-  ].map(({ key, name, valueCheck }) => ({ key, why: `${valueCheck.host} contradicts it in ${name}` }))
+  ].map(({ key, name, valueCheck }) => ({ key, why: `${name} is different on ${valueCheck.host}` }))
 }
 
 /**
@@ -250,7 +258,7 @@ export function listDoubtsThatOldVirtualIpIsInUse(
     return isSameIp(ip, oldVirtualIp.ip) && routerId === oldVirtualIp.routerId
   }
   if (listWitnessesOfOldVirtualIp(lastApplied, playbook).some(hasOldVirtualIp)) return []
-  return [{ key: 'loadBalancer.address', why: 'no balancer is seen to have its shared address' }]
+  return [{ key: 'loadBalancer.address', why: 'its shared IP address was not found on any load balancer' }]
 }
 
 /** Lists the queries that check whether the registry and the load balancer are installed on a host. A null result means no. */

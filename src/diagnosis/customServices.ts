@@ -199,7 +199,7 @@ function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): reado
 export function explainMissingServiceData(service: CustomService, facts: Facts): string | undefined {
   const { members, needed, outsiders = [] } = service
   const answers = members.map(member => lookUpAnswer(serviceDataQuery(service, member), facts))
-  if (answers.some(data => data?.restore?.done === false)) return 'is half restored'
+  if (answers.some(data => data?.restore?.done === false)) return 'is only partly restored'
   const agreement = compareClusters(service, facts)
   const clusterCount = agreement.sides.length
   const isReplacedByOtherCluster = agreement.is === 'gone' && clusterCount > 0
@@ -213,7 +213,7 @@ export function explainMissingServiceData(service: CustomService, facts: Facts):
   const canFetchFromHealthyMember = upWithData > 0 && (spare >= 0 || isBootstrapped)
   if (upWithData >= needed || canFetchFromHealthyMember) return undefined
   const bare = listHostsWithoutUnitOrData(service, facts)
-  const sign = healthyWithoutData.length > 0 ? ", where 'identity' prints nothing" : ''
+  const sign = healthyWithoutData.length > 0 ? ", where its 'identity' command prints nothing" : ''
   return members.length + outsiders.length - bare.length < needed
     ? `has no data on ${bare.join(', ')}${sign}`
     : undefined
@@ -241,10 +241,12 @@ export function describeSurvivors(service: CustomService, facts: Facts): string 
   if (hosts.length === 0) return undefined
   const newer = `the data on ${hosts.join(', ')} may be newer than the backup`
   if (hasCommand(service, 'bootstrap') || compareClusters(service, facts).is === 'gone')
-    return `${newer}. To go on from there, accept RB1427 for one apply`
+    return `${newer}. To continue with that data, accept RB1427 for one apply`
   const procedure =
-    whenLost === undefined ? 'as its own manual says' : `by your procedure:${formatAfterColon(whenLost)}`
-  return `${newer}. To keep it, rebuild ${name} from there ${procedure}`
+    whenLost === undefined
+      ? 'as its documentation describes'
+      : `by your procedure:${formatAfterColon(whenLost)}`
+  return `${newer}. To keep it, rebuild ${name} from that data ${procedure}`
 }
 
 /** Advises on the first service that is split into several clusters, unless the playbook accepts the split. */
@@ -290,11 +292,11 @@ export function describeWayToQuorum(service: ServiceWithoutQuorum): string {
   const { name, whenLost, canBootstrap, isBackedUp } = service
   if (whenLost !== undefined) return `follow your procedure for ${name}:${formatAfterColon(whenLost)}`
   const way = canBootstrap
-    ? `edit the hosts of ${name} and apply, which loses what was only on the lost ones`
-    : `repair ${name} as its own manual says`
+    ? `edit the hosts of ${name} and apply, which loses any data that was only on the lost hosts`
+    : `repair ${name} as its documentation describes`
   if (isBackedUp)
-    return `${way}. Or put new machines in their place: \`runbook repair FILE\` then restores the backup`
-  return canBootstrap ? way : `${way}; runbook knows no way to`
+    return `${way}. Or replace the lost machines: \`runbook repair FILE\` then restores the backup`
+  return canBootstrap ? way : `${way}; runbook cannot repair it`
 }
 
 export function findSickMember({ topology, facts }: RecoveryContext): Diagnosis['sickMember'] {

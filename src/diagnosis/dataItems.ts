@@ -86,7 +86,7 @@ export function listMissingData(
   const lost = listMissingVolumes(topology, facts).map(describeVolume)
   const unseen = locateVolumes(topology, facts).flatMap((located): MissingData | [] => {
     if (!('copy' in located) || !silentHosts.includes(located.host)) return []
-    const why = `lies on ${located.host}, which does not answer`
+    const why = `is on ${located.host}, which does not answer`
     return { ...describeVolume({ ...located, why }), needsStore: false, isUnseen: true }
   })
   const services = listBackedUpServices(topology).flatMap((service): MissingData | [] => {

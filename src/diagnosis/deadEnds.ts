@@ -7,17 +7,17 @@ import { dtrReplicaQuery, dtrHelperContainerQuery } from '../products/dtr/querie
 import { getHaltReason, wasGivenUp } from './hosts.ts'
 import { isMissingFromNodeList } from './swarmNodes.ts'
 
-const HELP = '`runbook status` names the next command'
+const HELP = '`runbook status` shows what to run next'
 
 const describeRemovedNode = (host: HostName): string =>
-  `the swarm has gone on without ${host}, which has to join it again; ${HELP}`
+  `the swarm has removed ${host}, which has to rejoin; ${HELP}`
 
 export function explainWhySwarmCheckCannotPass(
   { host, is: expected }: Check,
   facts: Facts,
 ): string | undefined {
   if (getHaltReason(facts, host) === 'locked')
-    return `${host} stays locked until it gets the swarm's key; ${HELP}`
+    return `${host} stays locked until it gets the swarm's unlock key; ${HELP}`
   const expectsLeader = matchesSubset({ quorum: true }, expected)
   return expectsLeader && wasGivenUp(facts, host) ? describeRemovedNode(host) : undefined
 }
@@ -62,7 +62,7 @@ export function explainWhyDtrMembersCheckCannotPass(
   // So a replica that has containers on this host may still be joining, and must not be reported as removed.
   const maybeJoiningIds = listInstalledReplicaIds([host], facts) ?? []
   const removedId = listMemberIds(expectedStatus).find(id => ![...memberIds, ...maybeJoiningIds].includes(id))
-  return removedId && `DTR has gone on without replica ${removedId}, which has to join it again; ${HELP}`
+  return removedId && `DTR has removed replica ${removedId}, which has to rejoin; ${HELP}`
 }
 
 export function explainWhyDtrReplicaWillNeverServe(
@@ -73,7 +73,7 @@ export function explainWhyDtrReplicaWillNeverServe(
   const expectsHealthyPing =
     matchesSubset({ database: true }, expected) || matchesSubset({ code: 200 }, expected)
   if (!expectsHealthyPing) return undefined
-  if (listInstalledReplicaIds([host], facts)?.length === 0) return `${host} has no containers of DTR; ${HELP}`
+  if (listInstalledReplicaIds([host], facts)?.length === 0) return `${host} has no DTR containers; ${HELP}`
   const nodes = hosts.flatMap(manager => lookUpAnswer(swarmNodesQuery(manager), facts) ?? [])
   return isMissingFromNodeList(nodes, host) ? describeRemovedNode(host) : undefined
 }

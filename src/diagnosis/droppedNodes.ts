@@ -36,11 +36,11 @@ export function explainWhyNodeIsNotCleared(
 ): string | undefined {
   const mayHaveBeenManager =
     listClusterManagers(topology).includes(host) || !lacksManagerState(topology, facts, host)
-  if (mayHaveBeenManager) return "it may have a manager's copy of a swarm's data"
+  if (mayHaveBeenManager) return "it may still have a swarm manager's data"
   if (!followsOnlyCurrentManagers(topology, facts, host))
-    return 'it follows other managers than those that this swarm has now'
+    return "it knows managers that are not this swarm's current managers"
   const [formerManager] = diagnoseSwarm(topology, facts).givenUp
-  if (formerManager) return `it may work for ${formerManager}, a manager that this swarm has given up`
+  if (formerManager) return `it may still be a worker of ${formerManager}, a manager that was declared lost`
   const volume = listTrackedVolumes(topology).find(one => findCopy(topology, facts, one, host) !== null)
   if (volume) return `it may have data of volume ${volume.name}`
   const ucpVersion = getUcpVersion(host, facts)

@@ -16,7 +16,7 @@ export function readEngines(topology: Topology, facts: Facts): Group {
     if (engine === undefined) return { ...member, state: 'unknown' }
     if (engine === null) {
       const wasNode = diagnoseSwarm(topology, facts).nodes.some(({ hostname }) => hostname === host)
-      const gone = topology.roles['dtr']?.includes(host) ? 'Docker and its replica are' : 'Docker is'
+      const gone = topology.roles['dtr']?.includes(host) ? 'Docker and the DTR replica are' : 'Docker is'
       const reason = wasNode ? `looks reinstalled: ${gone} gone` : 'Docker Engine is not installed'
       return { ...member, state: 'empty', reason }
     }

@@ -36,7 +36,7 @@ export function checkFormerStorage(topology: Topology, facts: Facts): readonly F
   const url = findStorageReplacedByRestore(topology, facts) ?? ''
   const couldBeMounted = remains.hasImages
   const state = couldBeMounted ? 'is back' : 'cannot be mounted'
-  const message = `the former storage ${url} ${state}, and may have images that the restored backup lacked`
+  const message = `the former storage ${url} ${state}, and may have images that were not in the restored backup`
   const help = couldBeMounted
     ? `mount ${url} at OLD and the present storage at NEW, then run \`${COPY_MISSING_FILES}\`. To do without these images, accept RB0560`
     : `bring ${url} back. If it is gone for good, accept RB0560`

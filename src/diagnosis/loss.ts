@@ -148,7 +148,7 @@ function findOutdatedSwarmToRestore(topology: Topology, facts: Facts): Loss | un
   return {
     recipe: `${section}-total-loss`,
     code: 'RB0541',
-    symptom: `the swarm is left only on ${outdatedManagers.join(', ')}, which it had given up`,
+    symptom: `the swarm's data remains only on ${outdatedManagers.join(', ')}, previously declared lost`,
     part: 'cluster',
     is: 'outdated',
     kindsThatHideIt: [FORCE_NEW_CLUSTER_KIND, 'backup.swarm', ...membershipKinds],
@@ -194,7 +194,7 @@ function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0806',
-    symptom: 'no host has a replica of DTR',
+    symptom: 'no host has a DTR replica',
     part: 'dtr',
     is: 'gone',
     kindsThatHideIt: ['dtr.install'],
@@ -241,8 +241,8 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
     code: 'RB1120',
     symptom: {
       empty: "the registry's storage has no images",
-      partial: "the restore of the registry's images broke off",
-      unseen: 'no host has the registry or sees its storage yet',
+      partial: "the restore of the registry's images was interrupted",
+      unseen: 'no host has the registry installed or can see its storage yet',
     }[storage],
     part: 'openRegistry',
     is: 'gone',

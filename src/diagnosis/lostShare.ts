@@ -127,9 +127,9 @@ export function mayImagesBeOnLocalDisk(topology: Topology, facts: Facts): boolea
 
 /** Completes a sentence that begins with the host's name. */
 export function describeShareFault({ is, folder }: ShareFault): string {
-  if (is === 'unmounted') return `does not have the shared storage at ${folder}`
-  if (is === 'mountedLate') return `still uses its own disk in place of the shared storage at ${folder}`
-  return `has pushed data on its own disk, hidden by the mount of ${folder}`
+  if (is === 'unmounted') return `has not mounted the shared storage at ${folder}`
+  if (is === 'mountedLate') return `still uses its own disk instead of the shared storage at ${folder}`
+  return `has uploaded data on its own disk, hidden under the mount at ${folder}`
 }
 
 export function adviseToMountShare(faults: readonly ShareFault[]): string {

@@ -109,10 +109,10 @@ function hasSwitchBegun(dtrTopology: DtrTopology, facts: Facts): boolean {
 /** Returns the error that refuses every plan except the switch to the new storage. */
 export function reportLostStorage({ dtr, storage, backup }: Topology, lostStorage: string): Finding {
   const code = dtr ? 'RB0858' : 'RB1057'
-  const message = `the registry's storage ${lostStorage} fails, and the playbook names ${nameStorage(storage)}`
-  const withoutBackup = `put a copy of its files into the new storage, accept ${code}, and run \`runbook repair FILE\``
+  const message = `the registry's storage ${lostStorage} is failing, and the playbook now names ${nameStorage(storage)}`
+  const withoutBackup = `copy the old storage's files into the new storage, accept ${code}, and run \`runbook repair FILE\``
   const wayBack = backup
-    ? `\`runbook repair FILE\` restores a backup set into the new one. Without a set, ${withoutBackup}`
+    ? `\`runbook repair FILE\` restores a backup into the new storage. Without a backup, ${withoutBackup}`
     : withoutBackup
   return createFinding(
     code,

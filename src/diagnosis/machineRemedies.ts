@@ -127,7 +127,7 @@ export const keepWorkingMembers: Remedy = {
   say(d) {
     const { hosts, successors } = listSuccessions(d, true)
     const [names, verb] = [hosts.join(', '), hosts.length === 1 ? 'works' : 'work']
-    return `get the current playbook, or put ${names} back under \`hosts\`: ${names} still ${verb}, and this playbook has ${successors.join(', ')} instead. Only \`runbook apply FILE --prune\` replaces a member that works`
+    return `get the current playbook, or put ${names} back under \`hosts\`: ${names} still ${verb}, and this playbook has ${successors.join(', ')} instead. Only \`runbook apply FILE --prune\` replaces a working host`
   },
   isLast: 'always',
 }
@@ -136,12 +136,12 @@ export const stopReturned: Remedy = {
   when: d => Boolean(d.returned?.length),
   repair: () => ({ verb: 'stopReturned' }),
   say: ({ returned = [] }) =>
-    `stop ${returned.map(({ label }) => label).join(', ')} from serving. No data is deleted`,
+    `stop ${returned.map(({ label }) => label).join(', ')} from serving clients. No data is deleted`,
 }
 
 export const examineRefusingMachines: Remedy = {
   when: d => Boolean(d.refusingMachines?.length),
   say: ({ refusingMachines = [] }) =>
-    `switch off ${refusingMachines.join(', ')}, which was declared lost and may be serving again. It refuses the SSH login; if your SSH configuration names its user, \`runbook repair FILE\` stops it`,
+    `switch off ${refusingMachines.join(', ')}, which was declared lost and may be serving again. It refuses the SSH login; if you set its user in your SSH configuration, \`runbook repair FILE\` stops it`,
   isHint: true,
 }

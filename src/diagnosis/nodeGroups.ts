@@ -129,8 +129,8 @@ function readNodeState(
 
 const HALT_REASONS = {
   locked: 'its swarm is locked',
-  error: 'its swarm is in error',
-  pending: 'on its way back into the swarm',
+  error: 'Docker reports a swarm error',
+  pending: 'reconnecting to the swarm',
 } as const
 
 function describeNode({ topology, facts }: RecoveryContext, host: HostName): MemberCondition {
@@ -138,16 +138,15 @@ function describeNode({ topology, facts }: RecoveryContext, host: HostName): Mem
   const node = diagnoseHost(facts, host)
   if (node.engine === 'stopped') return { reason: ENGINE_IS_STOPPED, isUnchecked: nodes.length === 0 }
   if (node.is === 'halted') return { reason: HALT_REASONS[node.why] }
-  if (node.is === 'empty') return { reason: 'in no swarm, like a new or wiped host' }
+  if (node.is === 'empty') return { reason: 'not in a swarm, like a new or wiped host' }
   if (node.is === 'givenUp')
     return {
-      reason:
-        'given up by a recovery, but running again, which can form a second swarm. Stop Docker there now',
+      reason: 'declared lost, but running again, so it could form a second swarm. Stop Docker there now',
     }
   if (givenUp.includes(host)) return { reason: 'removed from the swarm by a recovery' }
   if (downNodes.includes(host)) return { reason: 'no contact with the swarm' }
-  if (node.runsAsManager && !node.seesLeader) return { reason: 'sees no leader', isMinor: true }
-  if (quorum === 'absent') return { reason: "none of the playbook's managers leads a swarm", isMinor: true }
+  if (node.runsAsManager && !node.seesLeader) return { reason: 'sees no swarm leader', isMinor: true }
+  if (quorum === 'absent') return { reason: 'no manager in the playbook is a swarm leader', isMinor: true }
   const { availability } = nodes.find(one => one.hostname === host && classifyNodeState(one) === 'up') ?? {}
   if (availability === undefined) return { isUnchecked: true }
   const blocking = listClosedNodes(topology, facts).find(

@@ -104,14 +104,14 @@ function explainRegistryFault(
   if (oldEndpoint)
     return `the registry serves ${oldEndpoint.scheme} on port ${oldEndpoint.port}; the playbook says ${getUrlScheme(spec)} on ${spec.port}`
   if (answer.code === NO_HTTP_ANSWER) return 'the registry does not answer'
-  if (!answer.serves) return `the registry answers HTTP ${answer.code}`
+  if (!answer.serves) return `the registry answers with HTTP ${answer.code}`
   if (answer.readOnly) return 'the registry is read-only, and refuses pushes'
   // The hosts work together as long as they all use the same secret, even if it is not the playbook's.
   // So the old secret is a problem only once another host has switched to the new secret.
   const isBehind =
     hasOldSecret && spec.hosts.some(other => lookUpAnswer(runningQuery(spec, other), facts)?.sameSecret)
-  if (isBehind) return "the registry runs with another secret than the playbook's"
-  if (!answer.loaded) return 'the registry runs with older files'
+  if (isBehind) return "the registry's secret differs from the playbook's"
+  if (!answer.loaded) return 'the registry has not loaded its current files'
   const wasInterrupted = checkHolds({ ...buildRestartFinishedCheck(host), is: {} }, facts)
   return wasInterrupted ? "the registry's last restart did not finish" : undefined
 }

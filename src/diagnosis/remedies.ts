@@ -58,7 +58,7 @@ const recoverSwarm =
 const isRepairable = (d: Diagnosis): boolean => d.hasDrift && d.data.is === 'intact'
 const lacksProduct = (d: Diagnosis): boolean => listProductStates(d).some(isMissing)
 const GETS_EDITED_STEPS =
-  'A rebuilt host gets the current version of your custom steps, although the other hosts differ'
+  'A rebuilt host gets the current version of your custom steps, which the other hosts do not match'
 const INSTALLS_ANEW =
   'That creates a new, empty installation. If these hosts had data, restore a backup instead'
 
@@ -103,7 +103,7 @@ export const awaitHostsForRestore = (backupName: string): Remedy => ({
 
 const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
   say: () =>
-    'repair the storage (server, export, network, free space), and do not remove any host. Replicas and members recover by themselves; if they do not, this command restarts them',
+    'repair the storage (server, export, network, free space), and do not remove any host. DTR replicas and registries recover by themselves; if they do not, this command restarts them',
   isLast: 'ifShownToUser',
 }
 
@@ -132,7 +132,7 @@ const remedies: readonly Remedy[] = [
   { when: d => d.loginHelp !== undefined, say: d => d.loginHelp ?? '' },
   {
     when: d => d.areAllSilent,
-    say: () => 'check the network between this machine and the hosts, and then their power',
+    say: () => 'check the network between this machine and the hosts, and that they are powered on',
     isLast: 'always',
   },
   {
@@ -147,7 +147,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => listHostsDroppedOnlyByDtr(d).length > 0,
     say: d =>
-      `bring ${listHostsDroppedOnlyByDtr(d).join(', ')} back with Docker stopped, or put a new machine there. DTR no longer has a replica there. Then \`runbook repair FILE\` lets it join again`,
+      `bring ${listHostsDroppedOnlyByDtr(d).join(', ')} back with Docker stopped, or put a new machine there. DTR has removed that host's replica. Then \`runbook repair FILE\` adds a new replica`,
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && !isVolumeGivenUp(d) },
 
@@ -189,7 +189,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.isUcpUnrepaired,
     repair: recoverSwarm('quorum-loss'),
-    say: () => "finish the rebuild of UCP's databases on the surviving manager",
+    say: () => "finish rebuilding UCP's databases on the surviving manager",
     isLast: 'always',
   },
   {
@@ -202,7 +202,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => onMove('managers', 'rejoin')(d) || onMove('workers', 'rejoin')(d),
     repair: recover('site-rejoin'),
-    say: () => 'clear the hosts that are back, and let them join again',
+    say: () => 'reset the hosts that came back, and rejoin them',
   },
   {
     when: d => d.ucpStarts.length > 0 && !lacksQuorum(d, 'managers'),
@@ -234,7 +234,8 @@ const remedies: readonly Remedy[] = [
   },
   {
     when: d => d.isStorageFull,
-    say: () => 'make room in the storage: enlarge it, or delete images and run `runbook collect FILE`',
+    say: () =>
+      "free space in the registry's storage: enlarge it, or delete images and run `runbook collect FILE`",
   },
   // If all load balancers are down, clients cannot reach DTR, so reconfiguring DTR with another UCP address would not help them.
   // We still advise that below if a manager or replica is dead too, because removing the dead member requires a DTR login.
@@ -283,7 +284,7 @@ const remedies: readonly Remedy[] = [
     repair: converge,
     say: d =>
       [
-        `${d.mustRemoveMember ? 'remove the failed members from the cluster' : describeStart(d)}, and set up what is missing`,
+        `${d.mustRemoveMember ? 'remove the failed members from the cluster' : describeStart(d)}, and set up anything missing`,
         lacksProduct(d) && INSTALLS_ANEW,
         d.mayStepsBeEdited && GETS_EDITED_STEPS,
       ]
@@ -304,7 +305,8 @@ const remedies: readonly Remedy[] = [
   {
     when: d => (d.hasDeadFormerMember || formatUnlistedMembers(d) !== '') && d.data.is === 'intact',
     repair: () => ({ verb: 'apply', prune: true }),
-    say: () => 'remove the members that have left the playbook. The plan shows all that --prune removes',
+    say: () =>
+      'remove the members that the playbook no longer lists. The plan shows everything that --prune removes',
   },
   {
     when: d => formatUnlistedMembers(d) !== '' && findUnappliedEdit(d) !== undefined,
@@ -321,7 +323,7 @@ const remedies: readonly Remedy[] = [
   {
     when: onMove('replicas', 'rejoin'),
     repair: recover('site-rejoin'),
-    say: () => 'clear the replica that DTR has dropped, and let it join again',
+    say: () => 'delete the replica that DTR no longer lists, and rejoin its host',
   },
   // A backup needs all managers.
   { ...replaceManager, when: d => replaceManager.when(d) && d.backup === 'required' },
@@ -367,7 +369,7 @@ const remedies: readonly Remedy[] = [
     when: d => needsPerson(d) && d.hasDrift,
     repair: converge,
     say: () =>
-      'check that the right storage is mounted. If it is, set the members up again; that does not bring any image back',
+      "check that the right storage is mounted. If it is, set the registry's hosts up again; this restores no images",
   },
   { ...bringDataBack, when: needsPerson },
   {
@@ -378,7 +380,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.hasHiddenData,
     repair: () => ({ verb: 'explain', code: ANONYMOUS_DATA }),
-    say: () => 'move the data from the anonymous volume into a named one, before its service restarts',
+    say: () => 'move the data from the anonymous volume to a named volume before its service restarts',
   },
   forClients.makeRoom,
   forClients.renewCertificate('ending'),
@@ -386,7 +388,8 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.backup === 'required' || (d.backup === 'due' && isAllHealthy(d)),
     repair: () => ({ verb: 'backup create' }),
-    say: d => (d.backup === 'due' ? 'make a backup' : 'make a backup, which the next change needs'),
+    say: d =>
+      d.backup === 'due' ? 'make a backup' : 'make a backup, which is required before the next change',
   },
   ...badBackupRemedies,
 
@@ -399,7 +402,8 @@ const remedies: readonly Remedy[] = [
   { ...replaceMachine, when: d => listHostsToBringBack(d).length > 0 },
   {
     when: d => d.dtr === 'unwell',
-    say: () => 'check what the replicas share (storage, UCP, clocks, network), and do not remove any of them',
+    say: () =>
+      'check the storage, UCP, clocks and network, which all replicas need. Do not remove any replica',
     isHint: true,
   },
   {
@@ -410,7 +414,7 @@ const remedies: readonly Remedy[] = [
   },
   {
     when: d => d.hasStrayReplica,
-    say: () => 'remove the leftovers with `runbook apply FILE --prune`',
+    say: () => 'remove the leftover replica with `runbook apply FILE --prune`',
     isHint: true,
   },
   examineRefusingMachines,

@@ -36,7 +36,7 @@ const REASONS = {
   healthy: undefined,
   stopped: 'the DTR replica is stopped',
   half: 'the DTR replica is incomplete, as after an interrupted join',
-  ghost: 'the DTR replica is gone, and still listed',
+  ghost: 'the replica is gone, but DTR still lists it',
   failed: 'the DTR replica is not healthy',
 } as const
 
@@ -157,7 +157,7 @@ function describeReplica(
     if (member.host !== host) return { reason: `the playbook has this DTR replica on ${host}` }
     if (!installed.some(one => one.host === host)) return { reason: 'no DTR replica' }
     if (!containers) return { reason: 'another DTR replica is on this host', isMinor: true }
-    if (ping?.code === 0) return { reason: "DTR's health request gets no answer" }
+    if (ping?.code === 0) return { reason: 'DTR does not answer its health check' }
     return ping === undefined || ping?.code === 200 ? {} : { reason: REASONS.failed, isMinor: true }
   }
   return {

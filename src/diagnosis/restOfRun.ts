@@ -89,7 +89,7 @@ export function explainWhyRunShouldNotResume(
   const isPlannableHalfway = VERBS_PLANNABLE_FROM_ANY_STATE.includes(work.verb)
   const wouldNewRunNoticeDataLoss = isPlannableHalfway && hasApplicationLostData(diagnosis)
   if (wouldNewRunNoticeDataLoss)
-    return newPlan?.refusal ?? "an application's data is lost, and the run may not know that"
+    return newPlan?.refusal ?? "an application's data is lost, and the run's plan may not allow for that"
   const mayBeRefusedForBeingHalfDone = !isPlannableHalfway && newPlan?.refusal !== undefined
   const couldNewPlanReplaceRun = !work.canBeFinishedOnlyByResume && !mayBeRefusedForBeingHalfDone
   const conflict = newPlan && couldNewPlanReplaceRun ? explainConflictWithNewPlan(work, newPlan) : undefined
@@ -165,7 +165,7 @@ function explainMissingStep(work: UnfinishedWork, neededNow: Steps, halfDone: St
   const newSteps = neededNow.filter(step => !onlyWaits(step) && !idsInRun.has(step.id))
   const mayResumeMakeNeedless = (step: Step) => halfDone.some(other => mayRepairHalfDoneStep(step, other))
   const missing = newSteps.find(step => !mayResumeMakeNeedless(step))
-  return missing && `the run lacks a step that is needed now: ${missing.title}`
+  return missing && `the run's plan is missing a step that is now needed: ${missing.title}`
 }
 
 /**
@@ -177,7 +177,7 @@ function explainChangedWaitCondition(work: UnfinishedWork, neededNow: Steps): st
   const changed = neededNow.find(
     ({ id, goal }) => oldWaits.has(id) && oldWaits.get(id) !== canonicalJson(goal),
   )
-  return changed && `a new plan would wait for something else in this step: ${changed.title}`
+  return changed && `in a new plan, this step would wait for a different condition: ${changed.title}`
 }
 
 /**
@@ -187,7 +187,7 @@ function explainChangedWaitCondition(work: UnfinishedWork, neededNow: Steps): st
 function explainUnannouncedDowntime(work: UnfinishedWork, neededNow: Steps): string | undefined {
   const harmless = new Set(work.steps.filter(({ risk }) => risk === 'none').map(({ id }) => id))
   const step = neededNow.find(({ id, risk }) => risk === 'interrupts' && harmless.has(id))
-  return step && `this step would now interrupt clients, which its plan did not say: ${step.title}`
+  return step && `this step would now cause downtime that the plan did not show: ${step.title}`
 }
 
 /**

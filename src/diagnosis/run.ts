@@ -67,7 +67,10 @@ export function judgeRun(evidence: RunEvidence): RunState {
   const cause = OUTDATING_CAUSES.find(name => evidence[name] !== undefined)
   const why = cause && evidence[cause]
   if (why !== undefined && mayRestoreTwice(evidence))
-    return { is: 'toAbandon', why: `${why}, and a new plan may take restored data back to the backup again` }
+    return {
+      is: 'toAbandon',
+      why: `${why}, and a new plan might overwrite the restored data with the backup again`,
+    }
   if (cause && why !== undefined && isNewPlanAccepted !== false)
     return { is: 'outdated', cause, why, ...(evidence.hasWorkToKeep && { hasWorkToKeep: true }) }
   if (hosts.length > 0) return waiting

@@ -96,8 +96,8 @@ export function explainDisagreement({ is, sides }: Agreement): string | undefine
   if (is === 'agreed') return undefined
   if (is === 'split') return `is split into ${sides.length} clusters: ${hostLists.join(' | ')}`
   return sides.length === 0
-    ? 'has no member with the data of its cluster'
-    : `is another cluster than the one that was applied, on ${hostLists.join()}`
+    ? "has no member that still has the cluster's data"
+    : `runs a different cluster on ${hostLists.join()} than at the last apply`
 }
 
 /** Lists the hosts that belong to the wrong cluster, which is any cluster that contains none of the `trustedHosts`. */
@@ -110,14 +110,14 @@ export function adviseOnSplitOrReplacedCluster(service: CustomService, agreement
   const folder = service.members.map(getDataFolder)[0] ?? 'the data folder'
   const howToWipe = `save what you need, run \`systemctl stop ${service.units.join(' ')}\` and empty ${folder}. Then apply`
   if (trustedHosts.length > 0)
-    return `choose the side that stays. ${describeTrustedCluster(agreement)}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
-  if (clusters.length > 1) return `choose the side that stays. On the other members, ${howToWipe}`
-  return `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${NOT_ONE_CLUSTER} for one apply`
+    return `choose which cluster to keep. ${describeTrustedCluster(agreement)}. To keep that cluster, do this on ${listHostsOfOtherClusters(agreement).join(', ')}: ${howToWipe}`
+  if (clusters.length > 1) return `choose which cluster to keep. On the other members, ${howToWipe}`
+  return `look for the old disks of ${service.name}, or restore a backup. To continue without that data, accept ${NOT_ONE_CLUSTER} for one apply`
 }
 
 function describeTrustedCluster({ trustedHosts, isSplitDespiteSameId }: Agreement): string {
   const hosts = trustedHosts.join(', ')
   return isSplitDespiteSameId
-    ? `Each side may have writes that the other lacks. The majority is on ${hosts}`
-    : `The last apply saw the cluster that is on ${hosts}`
+    ? `Each cluster may have writes that the other is missing. The majority is on ${hosts}`
+    : `The cluster from the last apply is on ${hosts}`
 }

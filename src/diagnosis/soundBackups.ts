@@ -171,7 +171,7 @@ export function listMarks(
     const [lastBackup] = listBackupsWithoutMarkFor(part)
     const lastCopy = lastBackup?.data.find(({ name }) => name === part)
     if (!lastBackup || !lastCopy) return []
-    return { part, file: lastCopy.file, why: `it lacks ${part}, which set ${lastBackup.name} has` }
+    return { part, file: lastCopy.file, why: `it is missing ${part}, which backup ${lastBackup.name} has` }
   })
   const ofCopies = data.flatMap((copy): Mark | [] => {
     const { name: part, file, doubt } = copy
@@ -191,5 +191,5 @@ export function explainShrinking(
   const lastBackup = earlierBackups.find(backupSet => backupSet.data.some(isSamePart))
   const lastCount = lastBackup?.data.find(isSamePart)?.count ?? 0
   if (!lastBackup || part.count * 10 >= lastCount) return undefined
-  return `${part.name} has ${formatCount(part.count)} ${part.unit}, and had ${formatCount(lastCount)} in set ${lastBackup.name}`
+  return `${part.name} has ${formatCount(part.count)} ${part.unit}, but had ${formatCount(lastCount)} in backup ${lastBackup.name}`
 }

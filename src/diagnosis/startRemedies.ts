@@ -8,7 +8,7 @@ const listNodesBlockingReplicas = (d: Diagnosis) =>
 
 export function describeStart(d: Diagnosis): string {
   const hosts = listNodesBlockingReplicas(d).map(({ host }) => host)
-  return `${hosts.length > 0 ? `make ${hosts.join(', ')} active in the swarm, then ` : ''}start what is stopped`
+  return `${hosts.length > 0 ? `make ${hosts.join(', ')} active in the swarm, then ` : ''}start anything that has stopped`
 }
 
 /**

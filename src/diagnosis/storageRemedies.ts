@@ -50,7 +50,7 @@ function describeShareRepair(d: Diagnosis): string {
   const tasks = [
     toWithdraw && `take ${toWithdraw} out of service`,
     toMount && `mount the shared storage on ${toMount}`,
-    toCopy && `copy what ${toCopy} wrote locally to the shared storage`,
+    toCopy && `copy the files that ${toCopy} wrote locally to the shared storage`,
     toRestart && `put ${toRestart} back into service`,
   ]
   return new Intl.ListFormat('en').format(tasks.filter(task => task !== ''))
@@ -75,7 +75,7 @@ export const remediesForLostShare: readonly Remedy[] = [
     when: d => listUnmountable(d).length > 0,
     repair: () => ({ verb: 'explain', code: SHARE_MISSING }),
     say: d =>
-      `${adviseToMountShare(listUnmountable(d))}. Leave the files that are in the folder. Then \`runbook repair FILE\` copies them to the shared storage, and puts the member back`,
+      `${adviseToMountShare(listUnmountable(d))}. Do not delete the files in that folder. \`runbook repair FILE\` then copies them to the shared storage, and puts the host back into service`,
     isLast: 'ifShownToUser',
   },
 ]

@@ -138,7 +138,7 @@ export function checkQueriesAnswered(
     )
   }
   const refusals = unanswered.filter(isGuarding).map(({ fact, host, reason }): Finding => {
-    const message = `cannot tell whether this plan would lose data or a quorum: ${host} was asked twice for ${fact}, and ${reason}`
+    const message = `cannot tell whether this plan would lose data or a quorum: ${host} was queried twice for ${fact}, and ${reason}`
     const help = `${LOOK_AT_HOST}. To continue without that answer, add to \`accept\`: { code: RB1151, query: ${fact}, host: ${host}, reason: WHY }`
     return { ...createFinding('RB1151', [], message, help), data: { query: fact, host } }
   })
@@ -146,7 +146,7 @@ export function checkQueriesAnswered(
   return [...downgradeAcceptedFindings(topology, refusals), ...warnOfUnansweredQueries(others)]
 }
 
-const LOOK_AT_HOST = 'look at the load, Docker and the storage on that host, then try again'
+const LOOK_AT_HOST = 'check the load, Docker and the storage on that host, then try again'
 const MAX_NAMED_QUERIES = 3
 
 /** Returns one warning for each host. */
@@ -154,7 +154,7 @@ export function warnOfUnansweredQueries(unanswered: readonly UnansweredQuery[]):
   return [...Map.groupBy(unanswered, ({ host }) => host)].map(([host, queries]) => {
     const names = [...new Set(queries.map(({ fact }) => fact))]
     const more = names.length > MAX_NAMED_QUERIES ? ' and others' : ''
-    const message = `${host} was asked twice for ${names.slice(0, MAX_NAMED_QUERIES).join(', ')}${more}, and ${queries[0]?.reason}`
+    const message = `${host} was queried twice for ${names.slice(0, MAX_NAMED_QUERIES).join(', ')}${more}, and ${queries[0]?.reason}`
     return createFinding('RB1152', [], message, LOOK_AT_HOST)
   })
 }

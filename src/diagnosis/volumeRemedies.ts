@@ -19,7 +19,7 @@ export const startWithEmptyVolumes: Remedy = {
   when: d => Boolean(d.volumesLostWithNode?.length) && d.data.is === 'intact',
   repair: () => ({ verb: 'recover', recipe: 'volume-node-loss' }),
   say: ({ volumesLostWithNode = [] }) =>
-    `start with an empty ${volumesLostWithNode.map(({ name }) => name).join(', ')} on another node, since runbook has no backup of that data`,
+    `recreate ${volumesLostWithNode.map(({ name }) => name).join(', ')} empty on another node, since runbook has no backup of that data`,
   givesUp: true,
   alsoGivesUp: listFormerVolumeHosts,
 }
@@ -38,13 +38,14 @@ export const remediesForPartedVolumes: readonly Remedy[] = [
   {
     when: d => d.isVolumeLost && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
-    say: () => 'look for the old disk, since no backup has the volume, or continue without its data',
+    say: () => 'find the old disk, since the volume is in no backup, or continue without its data',
   },
   { when: d => d.strandedVolume !== undefined && !isStackEdited(d), say: adviseToPinServiceToVolume },
   // `runbook repair` never moves a service to another node, so the user has to apply the edited stack to fix this.
   {
     when: d => d.strandedVolume !== undefined && isStackEdited(d),
     repair: () => ({ verb: 'plan' }),
-    say: d => `${adviseToPinServiceToVolume(d)}. The plan shows whether the edit of the stack does that`,
+    say: d =>
+      `${adviseToPinServiceToVolume(d)}. The plan shows whether your edited stack already moves it back`,
   },
 ]

@@ -107,7 +107,7 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
     listSuccessorsOf(topology, host).length > 0
   const hasLeft = (isGivenUp || !Object.hasOwn(topology.hosts, host)) && !runsOn.includes(host)
   const why = hasLeft
-    ? `lay on ${host}, which has left the playbook`
+    ? `was on ${host}, which is no longer in the playbook`
     : explainVolumeLoss(volume, moved ? { ...record, ...moved } : record, copy)
   if (why !== undefined) return { is: 'lost', host, why, runsOn, record }
   if (runsOn.length > 1 && runsOn.includes(host)) return { is: 'spread', runsOn, record }
@@ -142,7 +142,7 @@ function explainVolumeLoss(
   const { host, wasFilled } = record
   if (copy === COULD_NOT_TELL) return undefined
   if (copy === NO_COPY) return `is gone from ${host}`
-  if (wasCreatedAnew(copy, record)) return `was created anew on ${host}`
+  if (wasCreatedAnew(copy, record)) return `was recreated on ${host}`
   if (isBackedUp(decision) && wasFilled && !copy.isFilled) return `has become empty on ${host}`
   return undefined
 }
@@ -214,8 +214,8 @@ export function warnOfFormerCopies(topology: Topology, facts: Facts): readonly F
       if (!mayHaveCopy || runsOn.includes(host)) return []
       const { Image = '', Mounts = [] } = volume.users[0]?.spec.TaskTemplate.ContainerSpec ?? {}
       const path = Mounts.find(mount => nameMount(mount) === volume.name)?.Target ?? ''
-      const message = `${host} ${copy ? 'still has' : 'may still have'} the former volume ${volume.name}, the only copy of what was written after the restored backup`
-      const help = `before you wipe ${host}, open that copy there with \`docker run --network none -v ${volume.name}:${path} ${Image}\`, and carry the later data over. Then remove the copy or the node`
+      const message = `${host} ${copy ? 'still has' : 'may still have'} the former volume ${volume.name}, the only copy of the data written after the restored backup`
+      const help = `before you wipe ${host}, open that copy there with \`docker run --network none -v ${volume.name}:${path} ${Image}\`, and copy out the newer data. Then remove the copy or the node`
       return createFinding(FORMER_COPY, getVolumePlaybookPath(volume), message, help)
     }),
   )
@@ -240,7 +240,7 @@ export function listMissingVolumes(topology: Topology, facts: Facts): readonly M
     const isOnNoNode = located.is === 'none'
     if (!isOnNoNode || !isBackedUp(volume.decision)) return []
     const copies = listNodeHosts(topology).map(host => findCopy(topology, facts, volume, host))
-    return copies.includes(COULD_NOT_TELL) ? [] : { volume, host: undefined, why: 'is on no node' }
+    return copies.includes(COULD_NOT_TELL) ? [] : { volume, host: undefined, why: 'is not on any node' }
   })
 }
 

@@ -18,7 +18,7 @@ export function parseValidity(start = '', end = ''): Validity | undefined {
 export const servedCertificateFact: Fact<Validity & { readonly isEnding: boolean }> = {
   name: 'os.certificate',
   about:
-    "The certificate that is served at args {url}: null if none is, else {starts?, expires, isEnding}. isEnding: by the host's clock, less than a third of its lifetime and less than 30 days are left.",
+    "The TLS certificate served at args {url}. Returns {starts?, expires, isEnding}, or null if there is none. isEnding is true if, by the host's clock, less than a third of its lifetime and less than 30 days are left.",
   scope: 'cluster',
   volatile: true,
   probe: createScriptProbe(SCRIPT, 'runbook-served-certificate', ['url']),

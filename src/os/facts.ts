@@ -85,7 +85,7 @@ export const clockFact: Fact<{
 }> = {
   name: 'os.clock',
   about:
-    "The host's clock: {epochSeconds}, and when it was asked and answered by the controller's: {askedMs, answeredMs}. Changes by itself, so it is used only for findings.",
+    "The host's time {epochSeconds}, and the times of the query and its answer on the controller's clock {askedMs, answeredMs}. It changes constantly, so it is used only for warnings and errors.",
   scope: 'host',
   volatile: true,
   quick: true,
@@ -99,7 +99,7 @@ export const clockFact: Fact<{
 export const diskFact: Fact<{ readonly freeMb: number }> = {
   name: 'os.disk',
   about:
-    'Free space for root on the file system of args {path}: {freeMb}. Changes by itself, so it is used only for findings.',
+    'Free space for root on the file system of args {path}: {freeMb}. It changes constantly, so it is used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   probe: args => ({ argv: ['df', '-Pk', requireStringArg(args, 'path')] }),
@@ -120,7 +120,8 @@ export const fileFact: Fact<{
 }> = {
   name: 'os.file',
   subject: (args, host) => `${formatJsonValue(getProperty(args, 'path'))} on ${host}`,
-  about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0644', sha256}.",
+  about:
+    "The file or directory at args {path}: null if there is none, or {kind: 'file'|'directory'|'other', mode: '0644', sha256}.",
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', FILE, 'runbook-os-file', requireStringArg(args, 'path')] }),
   parse(exit) {
@@ -142,7 +143,7 @@ else echo 'No such file or directory' >&2; exit 3; fi`
 export const fileTextFact: Fact<{ readonly text: string }> = {
   name: 'os.filetext',
   about:
-    'The text of the file at args {path}, up to 64 KiB: null, or {text}. It shows what will change, and reads the record of what was applied.',
+    'The text of the file at args {path}, up to 64 KiB: null, or {text}. Used to show diffs in plans, and to read the last applied playbook.',
   scope: 'host',
   volatile: true,
   probe: args => ({ argv: ['sh', '-c', TEXT, 'runbook-os-filetext', requireStringArg(args, 'path')] }),
@@ -166,7 +167,7 @@ export const serviceFact: Fact<{
   name: 'os.service',
   subject: (args, host) => `${formatJsonValue(getProperty(args, 'name'))} on ${host}`,
   about:
-    'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed: the state of a unit that is never enabled, such as static.',
+    'A systemd unit, args {name}: null if there is none, or {active, enabled, fixed}. fixed is the state of a unit that cannot be enabled, such as static.',
   scope: 'host',
   probe: args => ({
     argv: [
@@ -207,7 +208,7 @@ else LC_ALL=C rpm -q --qf 'ii |%{VERSION}-%{RELEASE}|%{EPOCHNUM}\\n' "$1"; fi`
 export const packageFact: Fact<{ readonly version: string }> = {
   name: 'os.package',
   about:
-    'An installed package (dpkg or rpm), args {name, pin}: null if it is not installed, or {version}. The version is spelled as `pin` if that names it.',
+    'An installed package (dpkg or rpm), args {name, pin}: null if it is not installed, or {version}. If `pin` matches the installed version, the version is returned as written in `pin`.',
   scope: 'host',
   probe: args => ({ argv: ['sh', '-c', PACKAGE, 'runbook-os-package', requireStringArg(args, 'name')] }),
   parse(exit, args) {

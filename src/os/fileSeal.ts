@@ -12,7 +12,7 @@ import type { Check, FactRef, Json, Step } from '../plan/step.ts'
 export const sealFact: Fact<{ readonly seal: string }> = {
   name: 'os.seal',
   about:
-    'A digest of the file at args {path}, with a key that stays on the host: null, or {seal}. It makes a plan stale if lines change that the plan does not show.',
+    'A keyed hash of the file at args {path}: null, or {seal}. The key stays on the host. The hash detects edits made after planning, even in lines that the plan does not show.',
   scope: 'host',
   probe: createScriptProbe(embedScript('os/fileSeal.sh'), 'runbook-os-seal', ['path']),
   parse({ code, stdout }) {

@@ -28,7 +28,7 @@ export const listenerFact: Fact<Listener> = {
   name: 'os.listener',
   subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))} on ${host}`,
   about:
-    'The process that listens on the TCP port args {port}: null if the port is free, or {program, unit}. unit: its systemd service, if it has one. Used only for findings.',
+    'The process that listens on the TCP port args {port}: null if the port is free, or {program, unit}. unit is its systemd service, if it has one. Used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   probe: args => ({

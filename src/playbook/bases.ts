@@ -53,7 +53,7 @@ export function readPlaybookFiles(
     if (circleStart >= 0) {
       const [first, ...others] = [...files.slice(circleStart).map(earlier => earlier.file), baseFile]
       const message = `${first} extends ${others.join(', which extends ')}`
-      return refuse(message, "break the circle: delete 'extends' in the file that is the base")
+      return refuse(message, "break the cycle: delete 'extends' from the base file")
     }
     const content = read(name)
     if (typeof content === 'string')
@@ -67,8 +67,8 @@ export function readPlaybookFiles(
     last = parseFile({ file: baseFile, folder: dirname(name), source: text, offset })
     if (last.root !== undefined && last.root.members === undefined)
       return refuse(
-        `the base '${value}' is not a map of a playbook's keys`,
-        'name a playbook, or a part of one',
+        `the base '${value}' is not a YAML map of playbook keys`,
+        "'extends' must name a full or partial playbook",
       )
   }
 }

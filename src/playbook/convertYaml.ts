@@ -72,18 +72,18 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
     const target = anchors.get(name)
     if (target === undefined) {
       const help = `put '&${name}' before the value that the alias refers to, or write the value out`
-      report('RB0113', range, `alias *${name} without an anchor &${name} above it`, help)
+      report('RB0113', range, `alias *${name} has no anchor &${name} above it`, help)
       return leafNode(null, range)
     }
     if (ancestors.has(target)) {
       const help = 'write the value out; a playbook cannot contain itself'
-      report('RB0111', range, `alias *${name} stands inside the value it repeats`, help)
+      report('RB0111', range, `alias *${name} is inside the value that it refers to`, help)
       return leafNode(null, range)
     }
     const result = visit(target, range, depth)
     budget.aliased += result.size
     if (budget.aliased > aliasedNodesMax && !budget.isSpent) {
-      const help = 'write the values out, or share smaller ones'
+      const help = 'write the values out, or use aliases for smaller values'
       report('RB0112', range, `aliases expand the file to more than ${aliasedNodesMax} values`, help)
       budget.isSpent = true
     }
@@ -118,7 +118,7 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
       }
       const before = members.get(key)
       if (before !== undefined) {
-        const message = `key '${key}' stands here twice; first on line ${offsetToPosition(lines, before.key.start).line}`
+        const message = `key '${key}' appears twice; the first is on line ${offsetToPosition(lines, before.key.start).line}`
         report('RB0109', keyRange, message, 'keep one of the two')
         continue
       }
@@ -153,18 +153,18 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
   const written = text.slice(range.start, range.end)
   const isPlain = isScalar(node) && node.type === 'PLAIN'
   if (isPlain && /^[-+]?0\d+$/.test(written)) {
-    const help = `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`
+    const help = `quote it ('${written}') to keep the leading zero, or write ${String(value)}`
     report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
   // Detect unquoted text that changes when YAML reads it as a number, such as the version 1.10 or the commit hash 12345e1.
   const losesDigits = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
   if (isPlain && typeof value === 'number' && losesDigits) {
-    const help = `quote it ('${written}') when each digit counts; write ${String(value)} when not`
+    const help = `quote it ('${written}') to keep every digit, or write ${String(value)}`
     report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
   if (typeof value === 'string' && value.includes('\0')) {
-    const message = 'this text contains a NUL character, which no command, path or name can carry'
-    const help = `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`
+    const message = 'this text contains a NUL character, which is not allowed in a command, path or name'
+    const help = `delete it ("\\0"); to send a file with such content, use 'file.source'`
     report('RB0119', range, message, help)
   }
   return leafNode(value, range)

@@ -67,17 +67,20 @@ export function declareRegisteredFact(
   const reject = (message: string, help: string) => report('RB0903', path, message, help)
   const [commandKey] = Object.keys(keys)
   if (manual !== undefined && (keys.secret || keys.format === 'text'))
-    reject("the evidence of a 'manual' step is a map, and no secret", `write register: ${writtenName}`)
+    reject(
+      "a 'manual' step registers a map, so its result cannot be text or secret",
+      `write register: ${writtenName}`,
+    )
   else if (steps === undefined && manual === undefined && typeof (command ?? http) !== 'object')
     reject(
-      "'register' goes with 'command', 'http', 'manual', 'uses' or a group",
-      'write it beside a command with its keys',
+      "'register' is allowed only with 'command', 'http', 'manual', 'uses' or a group",
+      "move it to a step whose 'command' is written as a map",
     )
   else if (steps !== undefined && outputs === undefined)
     reject(`'${after}' has no 'outputs' to register`, "add them, as in outputs: { id: '${{ facts.id }}' }")
   else if (steps !== undefined && commandKey !== undefined)
-    reject(`'${commandKey}' goes with the 'register' of a command`, `write register: ${writtenName}`)
-  else if (facts.has(name)) reject(`a fact is called '${writtenName}' already`, 'choose another name')
+    reject(`'${commandKey}' is allowed only in the 'register' of a command`, `write register: ${writtenName}`)
+  else if (facts.has(name)) reject(`a fact named '${writtenName}' already exists`, 'choose another name')
   const place = { after, path, ...(prefix && { prefix }) }
   if (steps !== undefined) {
     facts.set(name, { ...place, madeOf: 'outputs' })

@@ -30,7 +30,7 @@ export function readVariables(file: string, source: Source, path: Path, report: 
   if (!isObject(metadata) || !('mac' in metadata)) {
     const name = findEncryptedName(content)
     if (name !== undefined)
-      reportAt(name.split('.'), "is encrypted, but the file lacks its 'sops' section", RESTORE_HELP)
+      reportAt(name.split('.'), "is encrypted, but the file has no 'sops' section", RESTORE_HELP)
     return content
   }
   const toVariable = (value: Json, keys: Path): Json => {
@@ -51,7 +51,7 @@ const RESTORE_HELP = 'restore the file from version control, and change it only 
  * as a single string.
  */
 export function reportStrayCiphertext(values: NamedValues, path: Path, report: ReportFinding): void {
-  const help = "list the whole SOPS file under 'varsFiles', by its name alone"
+  const help = "list the whole SOPS file under 'varsFiles', as a plain file name"
   for (const [name, value] of Object.entries(values))
     if (/ENC\[AES256_GCM,data:[\w+/=]*,iv:/.test(JSON.stringify(value)))
       report('RB0229', [...path, name], `'${name}' has a value that SOPS has encrypted`, help)

@@ -27,14 +27,14 @@ export function expandFolderCopy(
     key => more[key] !== undefined,
   )
   if (conflictingKey !== undefined) {
-    const message = `'${source}' is a folder, which does not go with '${conflictingKey}'`
+    const message = `'${source}' is a folder, so it cannot be used with '${conflictingKey}'`
     report('RB0228', [...path, 'file', conflictingKey], message, `delete '${conflictingKey}'`)
   }
   if (step.confirm !== undefined)
     report(
       'RB0903',
       [...path, 'confirm'],
-      "the copy of a folder cannot have 'confirm'",
+      "a step that copies a folder cannot have 'confirm'",
       "put a 'pause' before it",
     )
   if (tree.length === 0 || tree.length > MAX_FILES) {
@@ -42,7 +42,7 @@ export function expandFolderCopy(
       tree.length === 0
         ? `folder '${source}' is empty`
         : `folder '${source}' has more than ${MAX_FILES} files`
-    report('RB0228', here, message, "pack it, and name the archive with 'extract'")
+    report('RB0228', here, message, "pack the folder into an archive, and use 'extract'")
   }
   const owners = {
     ...(more.owner !== undefined && { owner: more.owner }),

@@ -8,22 +8,30 @@ export function reportMisplacedGroupKeys(step: CustomStep, path: Path, report: R
   const reject = (key: string, message: string, help: string) =>
     report('RB0903', [...path, key], message, help)
   if (step.inherit !== undefined && step.uses === undefined)
-    reject('inherit', "'inherit' goes with 'uses'", "delete it: a group sees its playbook's variables anyway")
+    reject(
+      'inherit',
+      "'inherit' is allowed only with 'uses'",
+      "delete it: a group sees its playbook's variables anyway",
+    )
   if (step.outputs !== undefined && step.steps === undefined)
-    reject('outputs', "'outputs' goes with 'steps'", 'write it on a group, or at the top of the step file')
+    reject(
+      'outputs',
+      "'outputs' is allowed only with 'steps'",
+      'write it on a group, or at the top of the step file',
+    )
   if (step.maxItems !== undefined && step.forEach === undefined)
-    reject('maxItems', "'maxItems' goes with 'forEach'", 'delete it')
+    reject('maxItems', "'maxItems' is allowed only with 'forEach'", 'delete it')
   if (step.continueAfterRescue && !step.rescue?.length)
     reject(
       'continueAfterRescue',
-      "'continueAfterRescue' goes with 'rescue'",
+      "'continueAfterRescue' is allowed only with 'rescue'",
       "add a step under 'rescue', such as a 'show'",
     )
   if (step.onChange !== undefined && (step.rescue ?? step.always) !== undefined)
     reject(
       'onChange',
       "a group with 'rescue' or 'always' cannot have 'onChange'",
-      "put it into another group, and write 'onChange' on that",
+      "wrap it in another group, and write 'onChange' on the outer group",
     )
 }
 

@@ -57,12 +57,12 @@ export function readHostsFile(section: HostsFrom, read: ReadLocal): HostsFile {
   if (groups !== undefined && address !== undefined)
     throw new HostsFileError(
       'RB0123',
-      "'hostsFrom.address' goes only with 'outputs'",
+      "'hostsFrom.address' is allowed only with 'outputs'",
       "set 'ansible_host' in the inventory",
     )
   if (groups !== undefined && outputs === undefined)
     return readAnsibleGroups(parseDocument(file, 'ansible-inventory --list', read), groups, file)
-  const help = "write 'outputs' for a file of Terraform or OpenTofu, or 'groups' for one of Ansible"
+  const help = "write 'outputs' for a Terraform or OpenTofu file, or 'groups' for an Ansible file"
   throw new HostsFileError('RB0123', "'hostsFrom' needs either 'outputs' or 'groups'", help)
 }
 
@@ -142,7 +142,12 @@ function readTerraformOutputs(document: JsonMap, names: readonly string[], secti
     if (output === undefined)
       throw createKeyError(file, name, 'is missing', suggestName(name, Object.keys(document), 'outputs'))
     if (!isObject(output) || output['value'] === undefined)
-      throw createKeyError(file, name, 'is not an output', 'run `tofu output -json` without a name')
+      throw createKeyError(
+        file,
+        name,
+        'is not a Terraform output',
+        'run `tofu output -json` without an output name',
+      )
     if (output['sensitive'] === true) {
       const help = 'plans show addresses and users: put them into an output that is not sensitive'
       throw createKeyError(file, name, 'is marked as sensitive', help)
@@ -200,7 +205,12 @@ function readOutputHost(
   }
   const address = pickAddress(given[usedKey])
   if (Array.isArray(address))
-    throw createKeyError(file, place, `has ${address.length} addresses, and needs one`, suggestOutput(output))
+    throw createKeyError(
+      file,
+      place,
+      `has ${address.length} addresses, but must have exactly one`,
+      suggestOutput(output),
+    )
   // If `hostsFrom.address` names the attribute that holds the address, the remaining attributes are Terraform's own and not
   // runbook host settings, so ignore them.
   const host = { ...(addressKey === undefined && given), address }
@@ -375,7 +385,8 @@ const TOKEN_PREFIX =
   /^(?:gh[pousr]_|github_pat_|glpat-|dckr_pat_|SWM(?:TKN|KEY)-|xox[abp]-|AKIA[A-Z\d]{16}$|eyJ)/
 const HEX_OR_UUID = /^(?:[\da-f]{32,}|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})$/i
 
-const TOKEN_HELP = "plans show addresses: name an output or a group with the hosts' addresses"
+const TOKEN_HELP =
+  "addresses are shown in plans, so name an output or group that contains the hosts' real addresses"
 
 /**
  * True if an address is certainly an access token and not a host name. DNS labels have at most 63 characters, and do not start

@@ -92,14 +92,14 @@ function mergeGroups(groups: HostsFile['groups'], root: LocatedNode, file: strin
       if (canonicalJson(hosts.get(name) ?? host) !== canonicalJson(host))
         refuse(
           `'${group}.${name}' differs from '${name}' in another output`,
-          'give it the same values in both',
+          'give the host the same values in both outputs',
         )
       hosts.set(name, host)
     }
   for (const [group, members] of Object.entries(groups)) {
     const isNamedAfterOnlyMember = Object.keys(members).join() === group
     if ((isHandwrittenHost(group) || hosts.has(group)) && !isNamedAfterOnlyMember)
-      refuse(`'${group}' has the name of a host`, 'rename one of the two')
+      refuse(`'${group}' is also the name of a host`, 'rename one of the two')
   }
   const reserved = [...BUILT_IN_ROLES, 'all', ...(root.members?.has('registry') ? ['registry'] : [])]
   const roles = Object.entries(groups).filter(([group]) => !reserved.includes(group))

@@ -67,8 +67,9 @@ function checkInventoryKeys(root: LocatedNode, file: string): readonly Problem[]
 }
 
 function suggestPlaceForKey(key: string): string {
-  if (key === 'extends') return "inventories share variables through a file that each names under 'varsFiles'"
-  if (key === 'groups' || key === 'children') return "a host names its groups under 'roles'"
+  if (key === 'extends')
+    return "to share variables between inventories, list the same file under 'varsFiles' in each"
+  if (key === 'groups' || key === 'children') return "list each host's groups under its 'roles'"
   if (Object.hasOwn(playbookSchema.properties ?? {}, key)) return `'${key}' belongs in the playbook`
   const closest = findClosestMatch(key, INVENTORY_KEYS)
   return closest ? `did you mean '${closest}'?` : "a variable belongs under 'vars'"

@@ -29,12 +29,12 @@ const MAPPINGS: readonly (KeyNames & { readonly at: RegExp })[] = [
   },
   {
     at: /^ucp\.config$/,
-    of: "a table of UCP's configuration",
+    of: "a table in UCP's TOML configuration",
     form: "letters, digits, '_' and '.', as in 'auth.sessions'",
   },
   {
     at: /^ucp\.config\./,
-    of: 'a setting of UCP',
+    of: 'a UCP setting',
     form: "letters, digits and '_', as in 'lifetime_minutes'",
   },
 ]

@@ -53,7 +53,7 @@ export function inspectLocalFile(
 
 export function describeReadFailure(reason: Exclude<ReturnType<ReadLocal>, Uint8Array>): string {
   return {
-    missing: 'is not there',
+    missing: 'does not exist',
     unreadable: 'cannot be read',
     'inside .git': 'is inside .git, where CI jobs keep their checkout token',
     'too big': 'is bigger than 1 MiB',
@@ -90,8 +90,8 @@ function findContentProblem(text: string, file: string, kind: LocalFileKind): Un
   if (kind !== 'certificate') return undefined
   if (!text.includes('-----BEGIN CERTIFICATE-----'))
     return problem(
-      'is no certificate in PEM form',
-      "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` turns the binary form into it",
+      'is not a certificate in PEM format',
+      "it should have a line '-----BEGIN CERTIFICATE-----'; `openssl x509 -inform der` converts a binary certificate to PEM",
     )
   // Require exactly one trailing newline, because UCP and DTR store certificates that way.
   // A file that ends differently would never equal the stored copy, so every plan would try to replace the certificate.

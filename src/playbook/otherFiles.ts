@@ -15,7 +15,7 @@ const otherFiles = [
   },
   {
     key: 'apiVersion',
-    description: 'a file of another tool',
+    description: "another tool's file",
     help: '`runbook import FILE` converts a Mirantis Launchpad file into a playbook',
   },
   {

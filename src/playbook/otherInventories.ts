@@ -73,7 +73,7 @@ function checkSharedAddresses(own: LocatedNode, other: LocatedNode, otherName: s
     const read = (root: LocatedNode, key: string) => getText(root, ...key.split('.'))?.replace(/\/+$/, '')
     const first = group.find(key => read(own, key) !== undefined)
     if (first === undefined || group.some(key => read(own, key) !== read(other, key))) return []
-    const message = `'${first}' is the same in ${otherName}, so each environment could act on the other's`
-    return createFinding('RB0254', first.split('.'), message, 'give the new environment its own')
+    const message = `'${first}' is the same in ${otherName}, so the two environments could interfere with each other`
+    return createFinding('RB0254', first.split('.'), message, 'give the new environment its own value')
   })
 }

@@ -379,7 +379,10 @@ function readFileBytes(
     handle = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
     const stat = fstatSync(handle)
     if (!stat.isFile())
-      return { why: 'unreadable', detail: stat.isDirectory() ? 'it is a directory' : 'it is no regular file' }
+      return {
+        why: 'unreadable',
+        detail: stat.isDirectory() ? 'it is a directory' : 'it is not a regular file',
+      }
     if (stat.size > bytesMax) return { why: 'too big', detail: `${stat.size} bytes` }
     return readFileSync(handle)
   } catch (error) {

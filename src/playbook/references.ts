@@ -86,7 +86,7 @@ function reportWorkerRoleConflicts({ ucp, swarm, dtr }: Playbook, report: Report
     const path = [ucp ? 'ucp' : 'swarm', 'workers', i]
     if (managers.includes(host)) {
       const message = `'${host}' is a manager and cannot join as a worker too`
-      report('RB0212', path, message, 'name it in one of the two lists')
+      report('RB0212', path, message, 'list it as a manager or as a worker, not both')
     } else if (replicaHosts.length >= MIN_HIGHLY_AVAILABLE_REPLICAS && replicaHosts.includes(host)) {
       const help = 'remove it from this list: DTR hosts join as workers automatically'
       report('RB0317', path, `'${host}' would run both a DTR replica and applications`, help)
@@ -98,7 +98,7 @@ function validateSwarmSection({ ucp, swarm }: Playbook, report: ReportFinding): 
   if (swarm === undefined) return
   if (ucp !== undefined) {
     const message = "'ucp' creates its own swarm, and a host can be in only one swarm"
-    report('RB0245', ['swarm'], message, "delete 'swarm'; without UCP: delete 'ucp'")
+    report('RB0245', ['swarm'], message, "delete 'swarm', or delete 'ucp' for a swarm without UCP")
   }
   const members = [...swarm.managers, ...(swarm.workers ?? [])]
   for (const host of Object.keys(swarm.nodes ?? {})) {
@@ -124,7 +124,7 @@ function reportMembersListedAsAbsent(
       membership?.path.slice(0, 2).join('.') ?? (keepingSection && `${keepingSection}.keepNodes`)
     if (conflictingKey === undefined) continue
     const message = `'${node}' is listed as absent, but also in ${conflictingKey}`
-    report('RB0214', ['absent', 'nodes', i], message, 'delete it here or there')
+    report('RB0214', ['absent', 'nodes', i], message, 'delete it from one of the two places')
   }
 }
 
@@ -189,7 +189,7 @@ function reportUnusedHosts(
       ({ hosts = [] }) => hosts,
     ),
   ])
-  const help = `name it under '${swarm === undefined ? 'ucp' : 'swarm'}.workers', say what it is for in its 'roles', or delete it`
+  const help = `name it under '${swarm === undefined ? 'ucp' : 'swarm'}.workers', give it 'roles', or delete it`
   for (const [name, { roles }] of Object.entries(playbook.hosts))
     if (!usedHosts.has(name) && (roles ?? []).length === 0)
       report('RB0211', ['hosts', name], `nothing uses host '${name}'`, help)

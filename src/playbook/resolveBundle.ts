@@ -22,19 +22,20 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
   const location = { folder, ...(store && { store }) }
   const emptyBundle = { ...location, archives: [], packages: [] }
   const content = read(name)
-  if (content === 'missing') return { ...emptyBundle, unusable: `${name} is not there` }
+  if (content === 'missing') return { ...emptyBundle, unusable: `${name} does not exist` }
   if (typeof content === 'string') return { ...emptyBundle, unusable: `${name} cannot be read` }
   const text = tryDecodeText(content, name)
   if (typeof text !== 'string') return { ...emptyBundle, unusable: text.message }
   const list = parseBundleManifest(text)
-  if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
+  if (list === undefined)
+    return { ...emptyBundle, unusable: `${name} is not a file list written by \`runbook bundle\`` }
   const checkSize = <Entry extends BundledFile>(entry: Entry): Entry => {
     const file = inBundle(entry.file)
     const bytes = read.size?.(file)
     const located = { ...entry, file }
-    if (bytes === undefined) return store ? located : { ...located, wrong: 'is not there' }
+    if (bytes === undefined) return store ? located : { ...located, wrong: 'does not exist' }
     if (bytes === entry.bytes) return located
-    return { ...located, wrong: `has ${bytes} bytes, and ${entry.bytes} are listed` }
+    return { ...located, wrong: `has ${bytes} bytes, but should have ${entry.bytes}` }
   }
   return { ...location, archives: list.archives.map(checkSize), packages: list.packages.map(checkSize) }
 }

@@ -115,8 +115,8 @@ export function resolveDtr(
   for (const [i, { id, host }] of dtr.replicas.entries()) {
     const earlier = dtr.replicas.slice(0, i).find(other => other.id === id)
     if (id === undefined || earlier === undefined) continue
-    const message = `replica id ${id} of '${host}' is that of '${earlier.host}' too`
-    const help = 'give each replica its own, or none: ids are then derived'
+    const message = `replica id ${id} of '${host}' is also used by '${earlier.host}'`
+    const help = 'give each replica its own id, or omit the ids so that runbook generates them'
     report('RB0207', ['dtr', 'replicas', i, 'id'], message, help)
   }
   const replicas = dtr.replicas.map(replica => ({
@@ -133,7 +133,7 @@ export function resolveDtr(
   if (dtr.externalUrl === undefined && balancer?.dtr === undefined) {
     const help = "add 'externalUrl: https://NAME', or a 'loadBalancer' with a 'dtr' name"
     const noSharedName =
-      'DTR has several replicas, but the playbook does not say under which name clients reach them'
+      'DTR has several replicas, but the playbook has no DNS name for clients to reach them'
     if (replicas.length > 1) report('RB0607', ['dtr'], noSharedName, help)
     else report('RB0608', ['dtr'], `no 'externalUrl': the certificate will be for ${clientName}`, help)
   }

@@ -85,7 +85,7 @@ function insertVars(text: string, vars: NamedValues, path: Path, report: ReportF
     const value = getOwn(vars, /^vars\.(\w+)$/.exec(expression)?.[1] ?? '')
     if (value !== undefined && typeof value !== 'object' && !String(value).includes('${{'))
       return String(value)
-    const help = 'a stack takes only ${{ vars.NAME }}, with a plain text or number under `vars`'
+    const help = 'a stack takes only ${{ vars.NAME }}, with a plain string or number under `vars`'
     report('RB0222', path, `'${expression}' has no value here`, help)
     return ''
   })

@@ -70,8 +70,8 @@ export function createStepContext(
     if (typeof content === 'string' || !isUtf8(content)) return
     const source = Buffer.from(content).toString()
     if (!source.includes('\r\n') || !isForLinux(source)) return
-    const message = `'${file}' has Windows line ends, and goes to the hosts as it is`
-    report('RB0219', path, message, 'save it with LF line ends')
+    const message = `'${file}' has Windows line endings, and is copied to the hosts unchanged`
+    report('RB0219', path, message, 'save it with LF line endings')
   }
   const listMatchingFiles: StepContext['listMatchingFiles'] = name => {
     const setOptionValues = given.map(assignment => assignment.replace(/^.*?=/, ''))
@@ -121,8 +121,8 @@ export function resolveSteps(
       context,
     )
     if (context.resolved.count <= MAX_STEPS) return [spec]
-    const message = `with the files that '${spec.name}' uses, the playbook passes the limit of ${MAX_STEPS} steps`
-    report('RB0932', ['steps', i], message, 'include them less often')
+    const message = `with the files that '${spec.name}' uses, the playbook exceeds the limit of ${MAX_STEPS} steps`
+    report('RB0932', ['steps', i], message, 'include those files fewer times')
     return []
   })
 }
@@ -319,7 +319,7 @@ function selectHosts(
     context.report(
       'RB0903',
       [...path, 'when'],
-      `a manual step with 'register' asks only once, so its 'when' would count only on ${possible[0] ?? ''}`,
+      `a manual step with 'register' asks only once, so its 'when' would be evaluated only on ${possible[0] ?? ''}`,
       "name one host under 'hosts', or add 'once: true' if the first host may decide",
     )
   return isOnce ? { hosts: possible.slice(0, 1), onceAmong: possible } : { hosts: possible }
@@ -346,7 +346,7 @@ function resolveCleanupSteps(
     }
     if (group[part] === undefined) return []
     if (group.steps === undefined || group.uses !== undefined)
-      return reject(`'${part}' goes with 'steps'`, 'put the steps that it is meant for into a group')
+      return reject(`'${part}' is allowed only with 'steps'`, 'put the steps that it applies to into a group')
     if (inherited.isCleanup)
       return reject(
         `a step under 'rescue' or 'always' cannot have '${part}'`,
@@ -418,7 +418,7 @@ function expandHostsAndRoles(
     if (roleHosts !== undefined) return roleHosts
     const validNames = [...hostNames, ...Object.keys(roles)]
     const help = name.includes('${{')
-      ? "a step's 'hosts' takes ${{ vars.NAME }} alone, with a literal value under 'vars' or from --set; otherwise choose with 'when'"
+      ? "the only expression allowed in a step's 'hosts' is ${{ vars.NAME }}, with a literal value from 'vars' or --set; otherwise select hosts with 'when'"
       : suggestHost(name, validNames, hostsAndRoles)
     report('RB0201', [...path, i], `there is no host or role named '${name}'`, help)
     return []

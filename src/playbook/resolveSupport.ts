@@ -26,15 +26,15 @@ export function resolveSupport(
       const productNames = Object.keys(products).map(productName => productName.toUpperCase())
       const help =
         line === undefined
-          ? "write product and line, as in 'MSR 2.9'"
+          ? "write the product and its release series, as in 'MSR 2.9'"
           : suggestName(name.toUpperCase(), productNames, 'products')
-      report('RB0125', path, `'${key}' is no line of a product`, help)
+      report('RB0125', path, `'${key}' is not a product's release series`, help)
       return []
     }
     // Detect impossible dates such as February 30, which JavaScript rolls over into the next month.
     const ms = Date.parse(`${ends}T00:00:00Z`)
     if (!Number.isNaN(ms) && !new Date(ms).toISOString().startsWith(ends))
-      report('RB0125', path, `there is no day ${ends}`, "write it as in '2027-03-24'")
+      report('RB0125', path, `${ends} is not a valid date`, "write it as in '2027-03-24'")
     return [{ product, line, ends }]
   })
 }

@@ -45,8 +45,8 @@ export function checkInheritedAddresses(merged: LocatedNode, files: PlaybookFile
     const message = `${basename(own.file)} would inherit ${keys.join(' and ')}, and could ${risk} another environment`
     const isInventory = own.root?.members?.has('inventory')
     const advice = isInventory
-      ? ', with the present value if its cluster exists'
-      : '; the same value there shares it on purpose'
+      ? '; keep the current value if its cluster already exists'
+      : '; to share it on purpose, repeat the same value there'
     const help = `write ${keys.join(' or ')} in ${basename(own.file)}${advice}`
     return [{ code: 'RB0252', message, help, range }]
   })

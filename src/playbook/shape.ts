@@ -282,8 +282,8 @@ function describeConstraintError(error: SchemaProblem, invalidValue: InvalidValu
     case 'uniqueItems':
       return {
         code: 'RB0127',
-        message: `${subject} says the same twice`,
-        help: 'the list has the same entry twice: delete one of them',
+        message: `${subject} has a duplicate entry`,
+        help: 'delete one of the two identical entries',
         range: findHighlightRangeForKeyPath(root, [...path, Number(error.params['i'])]),
       }
     case 'maxProperties':
@@ -297,7 +297,7 @@ function describeConstraintError(error: SchemaProblem, invalidValue: InvalidValu
       return {
         code: 'RB0127',
         message: `${subject} is empty`,
-        help: `name one at least${exampleHint}`,
+        help: `add at least one entry${exampleHint}`,
         range,
       }
   }

@@ -43,7 +43,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
       return [findUnquotedBraces(text, range) ?? createInvalidKeyProblem(range)]
     const bare = findDollarExpressionThatNeedsQuotes(text, range)
     if (bare !== undefined) {
-      const message = `invalid YAML: '${bare}' needs quotes, as it stands in brackets`
+      const message = `invalid YAML: '${bare}' needs quotes, because it is inside brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
     }
     const help = hasHiddenSpace(text, range.start) ? HIDDEN_SPACE_HELP : suggestFixForYamlError(error)
@@ -54,7 +54,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
 export function createTooDeepProblem(range: Range): Problem {
   return {
     code: 'RB0118',
-    message: `nested more than ${depthMax} deep`,
+    message: `the YAML is nested more than ${depthMax} levels deep`,
     help: 'a playbook needs only about five levels of nesting; look for brackets that are never closed',
     range,
   }
@@ -112,7 +112,7 @@ function suggestFixForYamlError(error: YAMLError): string {
     BLOCK_AS_IMPLICIT_KEY: "write one 'key: value' per line; quote a value that contains ': '",
     BAD_INDENT: 'indent entries of the same level by the same number of spaces',
   }
-  return helps[error.code] ?? 'look at this line and the one above it'
+  return helps[error.code] ?? 'check this line and the one above it'
 }
 
 function isUnclosed(error: YAMLError): boolean {

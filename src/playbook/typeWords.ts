@@ -14,8 +14,9 @@ const CHOICES_FOR_NO = ['none', 'accept-new', 'absent', 'stopped']
 export function suggestChoice(written: string, choices: readonly string[]): string {
   const isBoolean = YES.test(written) || NO.test(written)
   const likely = (YES.test(written) ? CHOICES_FOR_YES : CHOICES_FOR_NO).find(word => choices.includes(word))
-  if (isBoolean && likely !== undefined) return `did you mean '${likely}'? It may be: ${choices.join(', ')}`
-  return suggestStateForAnsibleWord(written, choices) ?? suggestName(written, choices, 'it may be')
+  if (isBoolean && likely !== undefined)
+    return `did you mean '${likely}'? Allowed values: ${choices.join(', ')}`
+  return suggestStateForAnsibleWord(written, choices) ?? suggestName(written, choices, 'allowed values')
 }
 
 /** True if a string satisfies the `enum`, `minLength` and `pattern` of a JSON schema. */

@@ -47,7 +47,7 @@ export function loadStepFile(
   if (includers.includes(file)) {
     const cycle = [...includers.slice(includers.indexOf(file)), file]
     const message = `${file} uses ${cycle.slice(1).join(', which uses ')}`
-    report('RB0225', here, message, 'let one of them do without the other')
+    report('RB0225', here, message, "break the cycle: remove one of these 'uses'")
     return undefined
   }
   const source = sources.open(file, here, report)
@@ -93,7 +93,11 @@ function validateStepFile(
   const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void =>
     sources.addProblem(source, { code, message, help, range })
   if (root.members === undefined || !Array.isArray(value.steps)) {
-    report('RB0123', "a file that is used has 'steps', and maybe 'vars'", "write its steps under 'steps:'")
+    report(
+      'RB0123',
+      "a file named by 'uses' must have 'steps', and may have 'vars'",
+      "write its steps under 'steps:'",
+    )
     return undefined
   }
   for (const [name, { key: keyRange }] of root.members) {

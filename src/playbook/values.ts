@@ -170,7 +170,7 @@ function parseSetFlagOverrides(
     if (existing.length === 0) {
       const variableNames = [...new Set([inputs, ...allLayers].flatMap(layer => Object.keys(layer.values)))]
       const help = `${suggestName(name, variableNames, 'vars')}${variableNames.length === 0 ? ': write it under vars first' : ''}`
-      report('RB0223', ['vars'], `--set ${name}: no value has that name`, help)
+      report('RB0223', ['vars'], `--set ${name}: no variable has that name`, help)
     }
     // Keep the `--set` value as a string if the playbook's own value is one, so that version 1.10 does not become 1.1.
     values[name] = existing.some(value => typeof value === 'string') ? text : parseOverrideValue(text)

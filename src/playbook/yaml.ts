@@ -88,7 +88,7 @@ function findLoneCarriageReturnProblem(text: string): Problem | undefined {
   return {
     code: 'RB0106',
     message: 'this line has a carriage return without a line feed, which YAML parsers read differently',
-    help: 'save the file with LF line ends',
+    help: 'save the file with LF line endings',
     range: { start, end: start + 1 },
   }
 }

@@ -22,7 +22,7 @@ export class UnboundValueError extends Error {
   constructor(ref: FactRef, pick: string, why?: string) {
     const name = ref.fact === 'step.later' && isObject(ref.args) ? ref.args['name'] : undefined
     let problem = `${ref.fact} on ${ref.host} gave no value for '${pick}'`
-    if (isItemQuery(ref)) problem = `${nameValue(ref, pick)} is neither a text nor a number on ${ref.host}`
+    if (isItemQuery(ref)) problem = `${nameValue(ref, pick)} is neither a string nor a number on ${ref.host}`
     else if (typeof name === 'string') problem = `facts.${name} has no value on ${ref.host}`
     super(`${problem}${why === undefined ? '' : `: ${why}`}`)
     this.ref = ref

@@ -54,13 +54,17 @@ export async function captureOutput(
   const line = await resolveCommandPlaceholders(command, runtime, () => Promise.resolve(undefined))
   const output = new PassThrough(BUFFERING).on('error', () => undefined)
   const cutOff = (why: string) =>
-    new StoreError(`${name} was cut off: ${why}`, 'resume, which begins it anew')
+    new StoreError(
+      `the transfer of ${name} was interrupted: ${why}`,
+      'resume the run, which restarts the transfer',
+    )
   const cancel = () => output.destroy(cutOff('the run was stopped'))
   const amounts: { count?: number; megabytes?: number } = {}
   let warnings: string[] = []
   const runCommand = async (): Promise<void> => {
     const exit = await session.stream?.(line, output, timeoutSeconds * 1000, onErrorLine)
-    if (exit?.code === undefined) throw cutOff(exit?.stderr ?? 'this way to the host cannot stream')
+    if (exit?.code === undefined)
+      throw cutOff(exit?.stderr ?? 'the connection to the host does not support streaming')
     const lines = exit.stderr.split('\n').filter(text => text !== '' && !isProgressLine(text))
     for (const amount of ['count', 'megabytes'] as const)
       if (new RegExp(`^${amount} \\d+$`).test(lines.at(-1) ?? ''))
@@ -79,7 +83,10 @@ export async function captureOutput(
       yield piece
     }
     if (isEmpty)
-      throw new StoreError(`the command for ${name} has printed nothing`, 'let it write to standard output')
+      throw new StoreError(
+        `the command for ${name} has printed nothing`,
+        'make the command write to standard output',
+      )
     meter.end()
   }
   stop.addEventListener('abort', cancel)

@@ -38,7 +38,7 @@ export async function runCopyOp(
     new StepFailed({ why: 'interrupted', host, detail, help, refused: true })
   if (copyImages === undefined)
     throw refuse(
-      'this controller cannot copy images',
+      'images cannot be copied from this machine',
       'run the command on a machine that reaches both registries',
     )
   const request = {
@@ -71,7 +71,7 @@ export async function runCopyOp(
     const afterSeconds = op.timeoutSeconds
     if (timeout.signal.aborted)
       throw new StepFailed({ why: 'timeout', host, op: index, shown, afterSeconds, lastLines: [] })
-    if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped while images were copied'))
+    if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped while copying images'))
     if (!(error instanceof RegistryError)) throw error
     throw refuse(error.message, error.help)
   }
@@ -128,7 +128,7 @@ function formatCopyResult(result: CopyResult): readonly string[] {
     ...failed.map(({ image, why }) => `not copied: ${image}: ${why}`),
     ...broken.map(({ image, why }) => `cannot be pulled from the source registry either: ${image}: ${why}`),
     ...newerInTarget.map(tag => `not overwritten, because its last push went to the target registry: ${tag}`),
-    ...conflicts.map(({ image, why }) => `last push unknown: ${image}: ${why}`),
+    ...conflicts.map(({ image, why }) => `unknown which side is newer: ${image}: ${why}`),
     ...[...stranded, ...listIncompleteExtras(result)].map(
       ({ image, why }) => `stays behind: ${image}: ${why}`,
     ),

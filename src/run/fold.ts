@@ -114,12 +114,12 @@ const copySteps: ToWritable = steps => new Map(steps)
 function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
   if (isDrillEvent(event)) return run
   if (run.outcome !== undefined && event.kind !== 'run-started') {
-    throw new Error(`${event.kind} cannot follow the end of a run`)
+    throw new Error(`the journal has a ${event.kind} event after the end of the run`)
   }
   switch (event.kind) {
     case 'run-started':
       if (event.plan !== run.plan)
-        throw new Error(`run-started is of another plan: ${event.plan}, not ${run.plan}`)
+        throw new Error(`the journal's run-started event is for plan ${event.plan}, not ${run.plan}`)
       return resetStepsForResume(run, writable(run.steps))
     case 'cleanup-started': {
       const { steps = [], repeat = [] } = run.cleanup ?? {}
@@ -200,7 +200,8 @@ function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
  */
 function addItems(run: Run, event: EventOfKind<'items-listed'>, steps: StepMap): Run {
   const { reopened } = getStepAndAssertState(run, event.step, event, ['waiting'])
-  if (run.lists?.has(event.step)) throw new Error(`the items of ${event.step} are listed already`)
+  if (run.lists?.has(event.step))
+    throw new Error(`the journal lists the loop items of step ${event.step} twice`)
   const ids = new Set(listItemIds(event.steps, event.items))
   for (const [id, step] of reopened ? steps : []) {
     if (id === getTemplateId(id) || !event.steps.includes(getTemplateId(id))) continue
@@ -251,7 +252,7 @@ function markStepsSentInSequence(run: Run, event: EventOfKind<'sent-ahead'>, ste
     const step = getStepAndAssertState(run, id, event, ['waiting'])
     if (step.sent || attempt !== step.attempt + 1)
       throw new Error(
-        `attempt ${attempt} of ${id} cannot be sent in a sequence after attempt ${step.attempt}`,
+        `attempt ${attempt} of step ${id} cannot be sent in a batch after attempt ${step.attempt}`,
       )
     steps.set(id, { ...step, sent: true, ...(previousInSequence !== undefined && { previousInSequence }) })
     previousInSequence = attemptKey(id, attempt)
@@ -263,7 +264,7 @@ function resetStepsThatSequenceNeverReached(run: Run, event: SequenceResult, ste
   for (const id of event.steps) {
     const step = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
     if (!isQueuedInSequence(step))
-      throw new Error(`${id} is reported as an unstarted step of a sequence, but was not sent in a sequence`)
+      throw new Error(`step ${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
     steps.set(id, resetStepThatHostNeverStarted(step))
   }
   return steps
@@ -296,7 +297,9 @@ function advanceStep(
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'in-doubt', 'running'])
       const isResumed = step.state === 'in-doubt' && event.attempt === step.attempt
       if (!isResumed && event.attempt !== step.attempt + 1) {
-        throw new Error(`attempt ${event.attempt} of ${event.step} cannot follow attempt ${step.attempt}`)
+        throw new Error(
+          `attempt ${event.attempt} of step ${event.step} cannot follow attempt ${step.attempt}`,
+        )
       }
       return {
         state: 'running',
@@ -312,13 +315,16 @@ function advanceStep(
     case 'op-started': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
       if (step.open !== undefined && step.open !== event.op) {
-        throw new Error(`op ${event.op} of ${event.step} cannot begin while op ${step.open} is open`)
+        throw new Error(
+          `step ${event.step} started command ${event.op} before command ${step.open} had finished`,
+        )
       }
       return { ...step, open: event.op, touched: true }
     }
     case 'op-ended': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
-      if (step.open !== event.op) throw new Error(`op ${event.op} of ${event.step} ended and had not begun`)
+      if (step.open !== event.op)
+        throw new Error(`command ${event.op} of step ${event.step} ended without having started`)
       return keepOnlySettledProgress(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
@@ -423,7 +429,7 @@ function getStepAndAssertState(run: Run, id: StepId, event: Event, states: reado
   const step = run.steps.get(id)
   if (!step) throw new Error(`event ${event.kind} names ${id}, which is not a step of this plan`)
   if (!states.includes(step.state))
-    throw new Error(`event ${event.kind} of ${id} is not valid while the step is ${step.state}`)
+    throw new Error(`journal event ${event.kind} is not valid while step ${id} is ${step.state}`)
   return step
 }
 

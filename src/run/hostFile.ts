@@ -13,7 +13,7 @@ const READ_FILE_SCRIPT = embedScript('run/readFile.sh')
 const BUFFERING = { objectMode: true, highWaterMark: 16 }
 /** Hashing prints nothing until it ends, so its time limit grows with the file. */
 const MIN_HASHED_BYTES_PER_SECOND = 5_000_000
-const HELP = 'check the path and what the earlier steps have left on the host, then resume'
+const HELP = 'check the path, and the files that earlier steps created on the host, then resume'
 
 /** Reads a file of any size on a host. Every method throws StoreError if it fails, or if the user stops the run meanwhile. */
 export interface HostFile {
@@ -43,7 +43,7 @@ export function openHostFile(
   const failure = (why: string, help = HELP): StoreError =>
     new StoreError(escapeToOneLine(`${path} on ${host} cannot be used for the copy: ${why}`), help)
   const cutOff = (why: string): StoreError =>
-    new StoreError(`the copy of ${path} on ${host} was cut off: ${why}`, 'resume the run')
+    new StoreError(`the copy of ${path} on ${host} was interrupted: ${why}`, 'resume the run')
 
   async function* streamScript(args: readonly [string, number?, number?], seconds: number): Bytes {
     const [verb, from = 0, length = 0] = args
@@ -52,7 +52,8 @@ export function openHostFile(
     const cancel = () => output.destroy(cutOff('the run was stopped'))
     const run = async (): Promise<void> => {
       const exit = await session.stream?.({ argv, env: {} }, output, seconds * 1000)
-      if (exit?.code === undefined) throw cutOff(exit?.stderr ?? 'this way to the host cannot stream')
+      if (exit?.code === undefined)
+        throw cutOff(exit?.stderr ?? 'the connection to the host does not support streaming')
       if (exit.code !== 0) throw failure(exit.stderr.trim().slice(-200) || `exit code ${exit.code}`)
       output.end()
     }
@@ -71,7 +72,7 @@ export function openHostFile(
     let text = ''
     for await (const piece of output) text = (text + Buffer.from(piece).toString()).slice(0, 100)
     const [answer] = pattern.exec(text) ?? []
-    if (answer === undefined) throw failure(`a size or digest was expected, and the host said '${text}'`)
+    if (answer === undefined) throw failure(`expected a size or digest, but the host returned '${text}'`)
     return answer
   }
 
@@ -94,7 +95,8 @@ export function openHostFile(
         if (missing < 0) throw failure(`the host has sent more than the ${length} bytes that were asked for`)
         yield piece
       }
-      if (missing > 0) throw failure('it has shrunk meanwhile', 'resume when nothing rewrites the file')
+      if (missing > 0)
+        throw failure('the file shrank during the copy', 'resume when nothing is writing to the file')
     },
   }
 }

@@ -147,7 +147,7 @@ const MAX_ADVISED_NAMES = 10
 
 /** The heading of `CopyResult.dropped`. */
 export const DROPPED_HEADING =
-  'not brought back, because the old registry has deleted them since they were copied (--prefer-new NAME:TAG brings one back)'
+  'not copied back, because these tags were deleted in the old registry after the migration (--prefer-new NAME:TAG copies a tag back)'
 
 /** Merges images that were skipped for the same reason into one entry, such as 'team/app:1.0 and 12 more'. */
 export function groupByReason(images: readonly SkippedImage[]): readonly SkippedImage[] {
@@ -184,18 +184,18 @@ export function findCopyFailure(
   if (conflict !== undefined)
     return {
       message: `${conflicts.length === 1 ? '1 tag names' : `${conflicts.length} tags name`} different images in the two registries, and runbook cannot tell which was pushed last, so neither was overwritten${list(conflicts)}`,
-      help: `say which image counts, by running the same command with --prefer-old ${conflict.image} or --prefer-new ${conflict.image} (both take lists, and * as a wildcard)`,
+      help: `choose which image to keep, by running the same command with --prefer-old ${conflict.image} or --prefer-new ${conflict.image} (both take lists, and * as a wildcard)`,
     }
   if (isSwitch && stranded.length > 0) {
     const names = stranded.slice(0, MAX_ADVISED_NAMES).map(({ image }) => image)
     return {
-      message: `clients can pull from the source registry what the target registry would lack${list(stranded)}`,
-      help: `fix the cause, or leave it behind by running the same command with --except ${quote(names.join(','))} (add it to your list, if you have one; '*@*' means all images without a tag, and '*.tgz' all charts)`,
+      message: `some images that clients can pull from the source registry would be missing in the target registry${list(stranded)}`,
+      help: `fix the cause, or skip these images by running the same command with --except ${quote(names.join(','))} (add it to your list, if you have one; '*@*' means all images without a tag, and '*.tgz' all charts)`,
     }
   }
   if (broken.length > 0 && compared + copied + kept.length + stranded.length === 0)
     return {
-      message: `not one image can be pulled from the source registry${list(broken)}`,
+      message: `no image at all can be pulled from the source registry${list(broken)}`,
       help: "check the source registry's storage, then run the same command again",
     }
   return undefined

@@ -166,7 +166,7 @@ function openWriter(path: string, validBytes: number | undefined) {
       isTruncated = true
       const written = writeSync(file, bytes, 0, bytes.length, offset)
       if (written !== bytes.length)
-        throw new Error(`only ${written} of ${bytes.length} bytes were taken: is the disk full?`)
+        throw new Error(`only ${written} of ${bytes.length} bytes were written: is the disk full?`)
     } catch (error) {
       throw fail(error)
     }
@@ -212,7 +212,7 @@ function truncateIncompleteLine(file: number, validBytes: number): void {
   const tail = Buffer.alloc(Math.max(0, fstatSync(file).size - validBytes))
   if (tail.length === 0) return
   readSync(file, tail, 0, tail.length, validBytes)
-  if (tail.includes(NEWLINE)) throw new Error('somebody else has written to the journal since it was read')
+  if (tail.includes(NEWLINE)) throw new Error('another process has written to the journal since it was read')
   ftruncateSync(file, validBytes)
 }
 
@@ -237,7 +237,7 @@ export function readJournal(path: string): JournalContents {
     events.push(record.event)
   }
   const torn = file.length - bytes
-  const note = torn === 0 ? {} : { note: `the last record was cut short (${torn} bytes) and is left out` }
+  const note = torn === 0 ? {} : { note: `the last record is truncated (${torn} bytes) and is ignored` }
   return { events, ...note, bytes, last }
 }
 

@@ -112,7 +112,7 @@ const NEEDS_NEW_LEASE_TO_UNLOCK = { since: true } as const
 
 /** Reports an unreadable lock as a change freeze, so that the host refuses changes until a person ends the freeze. */
 function treatUnreadableLeaseAsFreeze(host: HostName, epoch: number, suffix: string, why: string): HostLease {
-  const reason = `runbook could not tell who has the lock, because lease/${epoch}.${suffix} ${why}`
+  const reason = `the lock's holder is unknown, because lease/${epoch}.${suffix} ${why}`
   const placeholder: Holder = { state: 'frozen', ...NO_RUN, ...NOBODY, reason }
   return { host, epoch, state: 'frozen', holder: placeholder, ...NEEDS_NEW_LEASE_TO_UNLOCK }
 }

@@ -47,12 +47,18 @@ async function readItems({ loop, host }: Step, kept: string | undefined, context
   if (items.length > maxItems)
     refuse(
       `has ${items.length} items, and the plan allows ${maxItems}`,
-      `if that many are right, write 'maxItems: ${items.length}' beside 'forEach', ${thenResume}`,
+      `if that number is expected, write 'maxItems: ${items.length}' beside 'forEach', ${thenResume}`,
     )
   const text = JSON.stringify(items)
   if (context.runtime.redact.text(text) !== text)
-    refuse('has a secret, which the journal must not keep', `leave it out of the list, ${thenResume}`)
+    refuse(
+      'contains a secret, which must not be stored in the journal',
+      `leave it out of the list, ${thenResume}`,
+    )
   if (/(?<!\\)(?:\\\\)*\\u0000/.test(text))
-    refuse('has a NUL character, which no command can carry', `print one item in each line, ${thenResume}`)
+    refuse(
+      'contains a NUL character, which cannot be passed to a command',
+      `print one item per line, ${thenResume}`,
+    )
   return items
 }

@@ -25,7 +25,7 @@ export interface Observed {
 /** Timeout of a host query, long enough for a slow vendor API. After a timeout, the result counts as unknown. */
 const PROBE_TIMEOUT_MS = 30_000
 const MAX_REASON_LENGTH = 200
-const SECRET_ANSWER_REASON = 'its answer is secret and was not as expected'
+const SECRET_ANSWER_REASON = "the query's output was unexpected, and is hidden because it is secret"
 
 /**
  * Queries all hosts in parallel, with one round trip per host. Host failures are returned, not thrown.
@@ -225,7 +225,7 @@ export async function buildFactQuery(
   const cached = cache.get(key)
   if (cached) return cached
   const fact = runtime.facts.get(ref.fact)
-  if (!fact) throw new Error(`no fact is called ${ref.fact}`)
+  if (!fact) throw new Error(`there is no host query named ${ref.fact}`)
   const lateRefs: FactRef[] = []
   const probe = fact.probe(ref.args)
   const bound = await resolveCommandPlaceholders(probe, runtime, (other, pick) => {
@@ -283,7 +283,7 @@ function describeFailedQuery(exit: Exit | undefined, { redact }: Runtime): strin
  * Throws an error. Passed as the callback that reads a value from a host, in places where a command must not need such a value.
  */
 export const rejectLateFact = (ref: FactRef): never => {
-  throw new Error(`a probe may not depend on another fact (${ref.fact})`)
+  throw new Error(`a host query must not depend on the result of another query (${ref.fact})`)
 }
 
 function registerAllStringsAsSecrets(answer: Json, runtime: Runtime): void {

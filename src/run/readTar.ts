@@ -61,7 +61,7 @@ export async function readTarEntries(
   }
   // Read the rest even after a parse error, so that the caller can still compute the checksum of the whole file.
   if ((await source.readToEnd()) === 0) throw new CorruptArchiveError('it is empty')
-  if (damage) throw new CorruptArchiveError(`it is no readable tar (${damage.message})`)
+  if (damage) throw new CorruptArchiveError(`it is not a readable tar archive (${damage.message})`)
 }
 
 function isFromTarOrZlib(error: unknown): error is Error {

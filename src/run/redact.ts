@@ -104,7 +104,7 @@ export function createRedact(): Redact {
   }
 }
 
-export const WITHHELD = '‹withheld, since it may have a secret that runbook cannot read›'
+export const WITHHELD = '‹withheld, since it may contain a secret that runbook cannot read›'
 
 /** Hides all output of the given steps. Used for steps that may print a secret which runbook cannot read, and so cannot mask. */
 export function withOutputWithheld(redact: Redact, steps: ReadonlySet<string>): Redact {

@@ -27,7 +27,7 @@ export async function relayFile(op: FileRelay, receiver: HostName, context: Tran
   if (!isPlainFilePath(path))
     throw new StoreError(
       `the source '${escapeToOneLine(path.slice(0, 200))}' is not a plain absolute path`,
-      "let the step that prints it give one path that starts with '/' and has no '..', '.' or '//', and apply again",
+      "make the earlier step print a single path that starts with '/' and has no '..', '.' or '//', then apply again",
     )
   const ended = new AbortController()
   const end = (): void => ended.abort()
@@ -60,7 +60,7 @@ async function download(
   { runtime, host, startMeter, log }: TransferContext,
 ): Promise<void> {
   if (runtime.saveDownload === undefined)
-    throw new StoreError('there is no download folder here', 'run the step with `runbook apply`')
+    throw new StoreError('this command has no download folder', 'run the step with `runbook apply`')
   async function* readAndVerify(): Bytes {
     const [hash, meter] = [createSha256(), startMeter(size)]
     for await (const piece of file.read(0, size)) {
@@ -72,8 +72,8 @@ async function download(
     const [seen, expected] = [await hash.digest(), await sha256]
     if (seen === expected) return
     throw new StoreError(
-      `what came from ${host} has the sha256 ${seen.slice(0, 12)}, and ${path} there has ${expected.slice(0, 12)}; it was not saved`,
-      'resume when nothing rewrites the file',
+      `the download from ${host} has sha256 ${seen.slice(0, 12)}, but ${path} on the host has ${expected.slice(0, 12)}; it was not saved`,
+      'resume when nothing is writing to the file',
     )
   }
   const saved = await runtime.saveDownload(host, path, readAndVerify())
@@ -93,7 +93,7 @@ async function sendToHost(source: Source, receiver: Receiver, context: TransferC
   const { size } = source
   const hasSameSize = (await target.sizeUnlessLink()) === size && size > 0
   const isThere = hasSameSize && (await target.sha256(size)) === (await source.sha256)
-  if (isThere) context.log(`${host} has this content already`)
+  if (isThere) context.log(`${host} already has this content`)
   else await fillPart(source, receiver, context)
   const sha256 = await source.sha256
   await writeText(receiver, `${partPath}.sha256`, isThere ? 'there' : sha256)
@@ -107,7 +107,7 @@ async function fillPart(
 ): Promise<void> {
   const { host, session, part, partPath } = receiver
   const start = await countReusableBytes(source, part)
-  if (start > 0) log(`continuing after ${formatBytes(start)} that ${host} has already`)
+  if (start > 0) log(`resuming the copy: ${host} already has the first ${formatBytes(start)}`)
   // Create an empty file first, to fail early if the folder is not writable.
   else await writeText(receiver, partPath, '')
   const meter = startMeter(source.size - start)
@@ -123,7 +123,11 @@ async function fillPart(
     if (exit?.code === 0) continue
     // Empty the partial file, because it may have filled the host's disk.
     await session.take?.(partPath, 0, new Uint8Array(), '0600')
-    throw createWriteError(host, partPath, exit?.stderr ?? 'this way to the host takes no large files')
+    throw createWriteError(
+      host,
+      partPath,
+      exit?.stderr ?? 'the connection to the host cannot upload large files',
+    )
   }
   meter.end()
 }

@@ -60,11 +60,11 @@ export async function runRequestOp(
   const { runtime, record } = context
   const host = op.on ?? step.host
   const location = { host, op: index, shown: showOp(op) }
-  const detail = 'an interrupted run may have sent the request, so look at the server that it goes to'
+  const detail = 'an interrupted run may already have sent the request, so check on the target server'
   const mayHaveBeenSent = new StepFailed({ why: 'in-doubt', ...location, detail, hasEnded: true })
   if (op.isSentOnce && wasInterrupted) throw mayHaveBeenSent
   if (runtime.sendRequest === undefined)
-    throw new Error('a request cannot be sent while the hosts are only read')
+    throw new Error('an HTTP request cannot be sent in a read-only session')
   const request = await resolveRequest(op, context)
   record({ kind: 'op-started', step: step.id, ...location })
   if (op.isSentOnce && (await hasEarlierRunClaimed(host, job, context))) throw mayHaveBeenSent

@@ -87,7 +87,7 @@ export class GroupRetrier {
     const count = (this.counts.get(key) ?? 0) + 1
     this.counts.set(key, count)
     const steps = listStepsToRepeat(this.recorder.plan, failed, group)
-    const line = `failed; retry ${count} of ${group.retries} of the group begins at '${steps[0]?.title}'`
+    const line = `failed; retrying the group (${count} of ${group.retries}), starting at '${steps[0]?.title}'`
     if (this.recorder.run.steps.get(id)?.state === 'running')
       this.recorder.record({ kind: 'output', step: id, host, stream: 'err', line })
     this.recorder.record({ kind: 'steps-reopened', steps: steps.map(step => step.id) })

@@ -190,7 +190,7 @@ async function runEffect(
     const doubt: InDoubtFailure = {
       why: 'in-doubt',
       ...location,
-      detail: lastError === '' ? 'nobody saw how the command ended' : lastError,
+      detail: lastError === '' ? "the command's outcome is unknown" : lastError,
       ...(exit.aborted && { aborted: true }),
       ...(exit.gone && { gone: exit.gone }),
     }

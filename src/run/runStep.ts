@@ -333,7 +333,7 @@ function addStillRunningNote(
   failure: InDoubtFailure,
   { check, seen: actual, reason }: UnmetCheckFailure,
 ): Failure {
-  const activity = reason ?? `${showCheck(check)} does not hold, found ${JSON.stringify(actual)}`
+  const activity = reason ?? `${showCheck(check)} is not true; found ${JSON.stringify(actual)}`
   return { ...failure, detail: `${failure.detail}; still running on ${check.host}: ${activity}` }
 }
 

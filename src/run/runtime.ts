@@ -106,7 +106,7 @@ export function openSessions(hosts: Runtime['hosts'], connect: Connect): Session
       const existing = open.get(name)
       if (existing) return existing
       const host = hosts[name]
-      if (!host) throw new Error(`no host is called ${name}`)
+      if (!host) throw new Error(`there is no host named ${name}`)
       const session = connect(host)
       open.set(name, session)
       // Forget a failed connection, so that the next call tries again.

@@ -119,7 +119,8 @@ async function bindSequenceStep(step: Step, attempt: number, context: StepContex
       checks.map(async check => {
         const { line, fact } = await buildFactQuery(check, runtime)
         const shellCheck = fact.shellCheck?.(check.args, check.is)
-        if (shellCheck === undefined) throw new Error(`a host cannot judge ${check.fact}`)
+        if (shellCheck === undefined)
+          throw new Error(`the check ${check.fact} cannot be evaluated on the host itself`)
         return { line, check: shellCheck }
       }),
     )
@@ -132,7 +133,7 @@ async function bindSequenceStep(step: Step, attempt: number, context: StepContex
     } else if ('write' in op) {
       const content = Buffer.from(await bindValue(op.content, runtime, rejectLateFact))
       effects.push({ write: op.write, content, mode: formatModeForHost(op) })
-    } else throw new Error('neither a command nor a file')
+    } else throw new Error('a batch can only run commands and write files')
   }
   return { needs: await bindChecks(step.requires), goal: await bindChecks(step.goal), effects }
 }

@@ -106,7 +106,9 @@ export class SequenceTracker {
     const facts = this.context.cache.store(step.goal.map((ref, i) => ({ ref, exit: exits[i] })))
     const unmet = step.goal.find(check => !checkHolds(check, facts))
     if (unmet === undefined) return
-    throw new Error(`${step.id}: its host took ${factKey(unmet)} for true, and its parser does not`)
+    throw new Error(
+      `${step.id}: the check ${factKey(unmet)} passed on the host, but failed when runbook parsed the same output`,
+    )
   }
 
   private completeStep(index: number, step: Step, how: 'already' | 'changed'): void {

@@ -8,8 +8,8 @@ import { type Bytes, type Store, StoreError, type StoreWatcher } from './store.t
 const MAX_SHOWN_ERRORS = 50
 
 const HELP_BY_AWAITED = {
-  store: 'check the store and the way to it; then resume, or make a new backup',
-  host: 'check that the host reaches its store, and that a dump does not wait for a lock; then resume, or make a new backup',
+  store: 'check the backup store and the network to it; then resume, or make a new backup',
+  host: 'check that the host can reach the backup store, and that no database dump is waiting for a lock; then resume, or make a new backup',
 }
 
 export interface WatchedStore {
@@ -63,7 +63,7 @@ export async function withStallLimit(
   const failOnStall = (name: string) =>
     new Promise<never>((_, reject) =>
       stalled.signal.addEventListener('abort', () => {
-        const message = `${name} was cut off: nothing was read or sent for ${stallSeconds} s`
+        const message = `the transfer of ${name} was stopped: nothing was read or sent for ${stallSeconds} s`
         reject(new StoreError(message, HELP_BY_AWAITED[awaited]))
       }),
     )

@@ -95,7 +95,7 @@ export const MAX_LIST_BYTES = 400 * 1024 ** 2
 
 export function createTooLargeError(file: string, writtenAt?: string): UnreadableFileError {
   return new UnreadableFileError(
-    `${file} is larger than ${MAX_TEXT_BYTES / 1024 ** 2} MiB, so runbook has not written it`,
+    `${file} is larger than ${MAX_TEXT_BYTES / 1024 ** 2} MiB, so it cannot be a file that runbook wrote`,
     'put the file back from another copy, or remove its folder',
     { writtenAt },
   )

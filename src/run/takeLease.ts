@@ -208,7 +208,7 @@ async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Pr
   }
   if (status.writeError !== undefined) {
     const message = `${host} cannot write its lock file: ${status.writeError}`
-    const help = `Look at the disk of this host (full, read-only?). To free space without a lock: runbook exec ${host} -f FILE -- rm PATH`
+    const help = `Check whether this host's disk is full or read-only. To free space without a lock: runbook exec ${host} -f FILE -- rm PATH`
     const error = new Unreachable(host, 'lost', message, help)
     return { outcome: 'failed', host, error, mayBeLocked: false }
   }

@@ -39,10 +39,10 @@ const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 const ARCHIVE_HELP = {
   corrupt:
     'this backup stays incomplete, and a resume would only check the same file again: make a new backup. If that fails too, check the free space of the host and of the store',
-  unread: 'if the store was away, resume. If the file is gone or damaged, make a new backup',
+  unread: 'if the backup store was unreachable, resume. If the file is gone or damaged, make a new backup',
 }
 
-const OTHER_SET_HELP = 'restore another backup: `runbook backup list FILE` names them'
+const OTHER_SET_HELP = 'restore another backup: `runbook backup list FILE` shows the backups'
 const OTHER_PATH_HELP = 'restore another path, or from another backup'
 
 class ArchiveError extends StoreError {
@@ -77,7 +77,12 @@ export async function runTransferOp(
     })
   const runTransfer = selectTransferRunner(step, op, runtime)
   if (runTransfer === undefined)
-    throw interrupted(new StoreError('there is no store here', 'run it where the store can be reached'))
+    throw interrupted(
+      new StoreError(
+        'no backup store is available to this command',
+        'run the command on a machine that can reach the backup store',
+      ),
+    )
   record({ kind: 'op-started', step: step.id, op: index, host, shown })
   const log = (line: string): void => {
     record({ kind: 'output', step: step.id, host, stream: 'out', line: runtime.redact.text(line) })
@@ -209,7 +214,7 @@ async function* verifyWhileStreaming(
   const sha256 = await hash.digest()
   if (sha256 !== expected)
     throw new DamagedFileError(
-      `${name} is corrupt: its sha256 is ${sha256.slice(0, 12)}, and was ${expected.slice(0, 12)} when it was kept`,
+      `${name} is corrupt: its sha256 is ${sha256.slice(0, 12)}, but was ${expected.slice(0, 12)} when it was stored`,
       OTHER_SET_HELP,
     )
 }
@@ -242,7 +247,7 @@ async function* streamFromHost(
   startMeter: StartMeter,
 ): Bytes {
   if (session.read === undefined)
-    throw new StoreError(`the connection to ${host} cannot download large files`, 'use another transport')
+    throw new StoreError(`the connection to ${host} cannot download large files`, 'use another SSH transport')
   const readPiece = (from: number) => session.read?.(path, from, PIECE_BLOCKS) ?? Promise.resolve(undefined)
   const pending = [readPiece(0)]
   let firstUnrequested = PIECE_BLOCKS
@@ -250,12 +255,15 @@ async function* streamFromHost(
   for (let from = 0; ; from += PIECE_BLOCKS) {
     const piece = await pending.shift()
     if (piece === undefined)
-      throw new StoreError(`${path} cannot be read on ${host}`, 'look at the host, then resume')
+      throw new StoreError(`${path} cannot be read on ${host}`, 'check the host, then resume')
     progress ??= startMeter(piece.size)
     const end = from * BLOCK_BYTES + piece.bytes.length
     const isLast = end >= piece.size
     if (!isLast && piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES)
-      throw new StoreError(`${path} on ${host} ends before its end`, 'look at its disk, then resume')
+      throw new StoreError(
+        `${path} on ${host} ended before its full size was read`,
+        "check the host's disk, then resume",
+      )
     while (pending.length < PIECES_AHEAD && firstUnrequested * BLOCK_BYTES < piece.size) {
       const next = readPiece(firstUnrequested)
       // Avoid an unhandled rejection if the consumer stops early.
@@ -302,7 +310,7 @@ async function writeChunkToHost(
   ...[path, from, bytes, mode]: Parameters<NonNullable<Session['take']>>
 ): Promise<void> {
   if (session.take === undefined)
-    throw new StoreError('the connection to the host cannot upload large files', 'use another transport')
+    throw new StoreError('the connection to the host cannot upload large files', 'use another SSH transport')
   const exit = await session.take(path, from, bytes, mode)
   if (exit.code === 0) return
   const mayBeWritten = exit.code === undefined

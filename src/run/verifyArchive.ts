@@ -81,19 +81,19 @@ export async function verifyArchive(
   progress?.end()
   const sha256 = await hash.digest()
   const entries = files ?? names.length
-  if (known === undefined) wrong.unshift(`${name} has no record: it was never kept whole`)
+  if (known === undefined) wrong.unshift(`${name} has no stored checksum: it was never written completely`)
   else if (stream.end && size < known.bytes)
     wrong.unshift(`${name} is truncated: ${size} of ${known.bytes} bytes are there`)
   else if (sha256 !== known.sha256)
     wrong.unshift(
-      `${name} is corrupt: its sha256 is ${sha256.slice(0, 12)}, and was ${known.sha256.slice(0, 12)}`,
+      `${name} is corrupt: its sha256 is ${sha256.slice(0, 12)}, but should be ${known.sha256.slice(0, 12)}`,
     )
   if (wrong.length === 0) {
     if (entries < proof.atLeast)
-      wrong.push(`${name} has ${entries} files, and at least ${proof.atLeast} belong in it`)
+      wrong.push(`${name} has ${entries} files, but should have at least ${proof.atLeast}`)
     for (const entry of proof.entries) {
       const pattern = new RegExp(entry)
-      if (!names.some(path => pattern.test(path))) wrong.push(`${name} has no file like ${entry}`)
+      if (!names.some(path => pattern.test(path))) wrong.push(`${name} has no file that matches ${entry}`)
     }
   }
   return { bytes: size, sha256, entries, wrong, warnings }

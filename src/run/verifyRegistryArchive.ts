@@ -79,7 +79,7 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
   const broken = tags.flatMap(({ folder, name, repository, digest }) => {
     if (incomplete.has(folder)) return []
     const missing = revisions.has(`${repository}@${digest}`) ? findMissingBlob(digest) : digest
-    return missing === undefined ? [] : [`${name} lacks sha256:${missing}`]
+    return missing === undefined ? [] : [`${name} is missing sha256:${missing}`]
   })
   const damaged = tags
     .filter(({ digest }) =>
@@ -87,7 +87,7 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
     )
     .map(({ name }) => name)
     .concat(tagsWithBadLink)
-  const problem = `nobody could pull ${formatTags(broken)}: what they lack was lost on the way; make another set`
+  const problem = `these tags lost data during the backup, and could not be pulled: ${formatTags(broken)}; make another backup`
   const warning = `these tags have a damaged manifest: ${formatTags(damaged)}; push them again, or delete them`
   return {
     files,

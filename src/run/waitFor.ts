@@ -30,7 +30,7 @@ const DEAD_END_MS = 5_000
 const CAUSE_POLL_MS = 20_000
 /** A sleep that overruns by this much counts as a clock jump. Shorter overruns occur on a busy machine. */
 const CLOCK_JUMP_MS = 10_000
-const HELP = 'look at the host, then resume'
+const HELP = 'check the host, then resume'
 
 /**
  * Queries the hosts for these checks. Retries for a while, then throws if a result is still unknown.
@@ -252,7 +252,10 @@ export function isWaitOnlyStep({ run }: Pick<Step, 'run'>): boolean {
   return run.every(op => 'await' in op)
 }
 
-export function createStopFailure({ host }: Step, detail = 'stopped while it only waited'): Failure {
+export function createStopFailure(
+  { host }: Step,
+  detail = 'stopped while the step was only waiting',
+): Failure {
   return { why: 'interrupted', host, detail, help: STOP_HELP, refused: true }
 }
 

@@ -17,7 +17,7 @@ interface WorkerLock {
 const sharedSessionsError = (): CommandError =>
   new CommandError(
     'usage',
-    'the team database is behind a pooler that shares sessions, such as PgBouncer in transaction mode. A worker shows that it lives by a lock of its session, so dead workers would count as alive and live ones as dead',
+    'the team database is behind a pooler that shares sessions, such as PgBouncer in transaction mode. Workers use a session lock to show that they are alive, so the pooler would make dead workers look alive, and live workers dead',
     'connect the workers to PostgreSQL itself, or set pool_mode=session for this database',
   )
 
@@ -161,7 +161,7 @@ async function resumeWorkflowsOf(
   log: (text: string) => void,
 ): Promise<void> {
   for (const { workflowID, queueName } of await listPendingWorkflows(DBOS, deadWorker)) {
-    log(`${workflowID} is resumed: its worker ${deadWorker} is gone\n`)
+    log(`resuming ${workflowID}, because its worker ${deadWorker} is gone\n`)
     await DBOS.resumeWorkflow(workflowID, queueName === undefined ? {} : { queueName })
   }
 }

@@ -13,7 +13,7 @@ export async function openNoticeTargets(
   const options = { file: TEAM_FILE, link, timeoutMs: TIMEOUT_MS }
   if (!('length' in tell)) return openTargets(tell, options, io)
   io.err(
-    `'tell' in ${TEAM_FILE} gets notices of schedules only; for changes too, write tell: { command: [...] }\n`,
+    `'tell' in ${TEAM_FILE} is notified only about schedules; to include changes, write tell: { command: [...] }\n`,
   )
   const send = (await openTargets({ command: tell }, options, io)).get('command')
   return new Map([['command', async notice => (notice.event === 'schedule' ? send?.(notice) : undefined)]])

@@ -33,7 +33,7 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
   return {
     id: `${change} plan ${event.round}`,
     event: voided.length === 0 ? 'waits' : 'void',
-    subject: `${name} ${voided.length === 0 ? 'waits for approval' : 'needs new approvals'}`,
+    subject: `${name} ${voided.length === 0 ? 'is waiting for approval' : 'needs new approvals'}`,
     body: joinParagraphs(reason, output, origin, planText, commands),
     change,
   }
@@ -45,7 +45,7 @@ function describeChangeEnding(
   said: string,
 ): readonly [Notice['event'], string] {
   if (code === exits.ok) return ['done', 'is applied']
-  if (hasOpenQuestion({ code, said })) return ['waits', 'waits for an answer']
+  if (hasOpenQuestion({ code, said })) return ['waits', 'is waiting for an answer']
   return isDropped ? ['dropped', 'ended without being applied'] : ['failed', `failed with exit code ${code}`]
 }
 

@@ -72,7 +72,7 @@ export async function startLocalPostgres(folder: string): Promise<LocalPostgres>
     throw new CommandError(
       'usage',
       `${data} is not a database created by runbook`,
-      'name another one with --database',
+      'name another database with --database',
     )
   const as = user === undefined ? '' : 'as the user postgres: '
   return { url, stop: `${as}${join(bin, 'pg_ctl')} -D ${data} stop` }
@@ -98,8 +98,8 @@ async function initDataFolder(folder: string, data: string, user: PostgresUser |
         'usage',
         `cannot create a database in ${folder}: ${(initdb.error?.message ?? initdb.stderr).trim()}`,
         user === undefined
-          ? 'or name one with --database'
-          : 'PostgreSQL does not run as root, so the user postgres runs it, who needs access to that folder. Run as a non-root user, or name a database with --database',
+          ? 'or name an existing database with --database'
+          : 'PostgreSQL does not run as root, so it runs as the user postgres, which needs access to that folder. Run as a non-root user, or name a database with --database',
       )
     const port = await findFreePort()
     writeFileSync(

@@ -97,8 +97,10 @@ export class TeamClient {
     return [
       ...(hasWorker
         ? []
-        : ['no worker is running, so changes and schedules stand still; start one with runbook team start']),
-      ...(await listDeliveryProblems(this.#database)).map(problem => `notices could not be sent: ${problem}`),
+        : ['no worker is running, so no changes or schedules run; start a worker with runbook team start']),
+      ...(await listDeliveryProblems(this.#database)).map(
+        problem => `notifications could not be sent: ${problem}`,
+      ),
     ]
   }
 
@@ -163,7 +165,11 @@ export class TeamClient {
       workflowName: workflowNames.change,
     })
     if (workflow === undefined)
-      throw new CommandError('usage', `no change request has the id '${id}'`, 'runbook team list shows them')
+      throw new CommandError(
+        'usage',
+        `no change request has the id '${id}'`,
+        'runbook team list shows all change requests',
+      )
     return this.#change(workflow)
   }
 

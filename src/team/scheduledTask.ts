@@ -99,9 +99,11 @@ async function runTask(
       // `runbook backup create` exits with 0 even if it marks the backup for a detected data loss, so parse its warnings. Omit
       // the backup's name from the problem text. The name changes each time, which would trigger a new notification after every
       // backup.
-      const warnings = child.err.matchAll(/^warning\[(\w+)\] backup \S+ is marked, because (.*)$/gm)
+      const warnings = child.err.matchAll(
+        /^warning\[(\w+)\] backup \S+ is marked as suspect, because (.*)$/gm,
+      )
       const marks = [...warnings].map(
-        ([, code = '', why = '']) => `the backup is marked (${code}), because ${why}`,
+        ([, code = '', why = '']) => `the backup is marked as suspect (${code}), because ${why}`,
       )
       const risks = [...child.err.matchAll(/^risk\[(\w+)\] (.*)$/gm)].map(
         ([, code = '', risk = '']) => `the backup was made, but ${risk} (${code})`,
@@ -164,7 +166,7 @@ function listUnmetDrillPreconditions(drillReportJson: string): readonly string[]
   try {
     const { guards } = JSON.parse(drillReportJson) as DrillReport
     const unmet = guards.filter(({ ok }) => ok !== true)
-    return unmet.map(({ guard, ok }) => (ok === null ? `${guard}: not told` : `${guard}: no`))
+    return unmet.map(({ guard, ok }) => (ok === null ? `${guard}: unknown` : `${guard}: no`))
   } catch {
     // The output is not JSON if the drill was rejected before it started, so there are no failed checks to list.
     return []

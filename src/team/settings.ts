@@ -177,7 +177,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
         throw new CommandError(
           'invalid',
           `${file}: the schedule ${name} must have exactly one task`,
-          "write one, such as 'drift: site.yml', and make a schedule of its own for each other task",
+          "write one task, such as 'drift: site.yml', and use a separate schedule for each other task",
         )
       const [does, target] = task
       requireValidCron(at, `${file}: 'at' of ${name}`)
@@ -188,7 +188,7 @@ function parseTeamFile(source: string, file: string, io: SettingsIo): Omit<TeamS
 
 export function requireValidCron(expression: string, settingName: string): void {
   try {
-    if (parseCron(expression)(Date.now()) === Infinity) throw new Error('its day never comes')
+    if (parseCron(expression)(Date.now()) === Infinity) throw new Error('it matches no date')
   } catch (error) {
     throw new CommandError(
       'invalid',

@@ -106,9 +106,9 @@ function compareWithRequestedVersion(
     }
   const help =
     head === commit
-      ? 'one of the two folders has an edit that is not committed'
+      ? "your checkout or the worker's has an uncommitted edit"
       : `this worker is at ${own ?? 'no commit'}; push the requested commit, and pull in ${hostname()}:${cwd}`
-  const text = `the worker's ${file} differs from the requested one, of commit ${requested}: ${help}. Then request the change again; nothing was changed\n`
+  const text = `the worker's ${file} differs from the version requested at commit ${requested}: ${help}. Then request the change again; nothing was changed\n`
   return { isLater: false, text }
 }
 

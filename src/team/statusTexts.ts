@@ -26,7 +26,7 @@ export function describeChangeStage({
     case 'over':
       if (code === exits.ok) return digest === undefined ? 'nothing to do' : 'done'
       if (code === exits.unanswered && said?.startsWith('withdrawn by ')) return said.split(';')[0] ?? ''
-      if (code !== undefined && hasOpenQuestion({ code, said: said ?? '' })) return 'waits for an answer'
+      if (code !== undefined && hasOpenQuestion({ code, said: said ?? '' })) return 'is waiting for an answer'
       return `ended with exit code ${code ?? exits.bug}`
   }
 }

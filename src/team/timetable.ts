@@ -112,14 +112,14 @@ export function mergeTimetable(
   if (commit && !matchesCommitted) {
     const advice = 'commit' in source ? 'this checkout is older: update it with git pull' : 'commit it'
     remarks.push(
-      `the schedules of commit ${commit.hash.slice(0, 12)} stay (${listNames(committed)}), not those of this ${TEAM_FILE}; ${advice}`,
+      `the schedules of commit ${commit.hash.slice(0, 12)} stay active (${listNames(committed)}), and this ${TEAM_FILE} is ignored; ${advice}`,
     )
   }
   if (removed.length > 0)
-    remarks.push(`schedules that ${TEAM_FILE} no longer has are ended: ${listNames(removed)}`)
+    remarks.push(`removed the schedules that are no longer in ${TEAM_FILE}: ${listNames(removed)}`)
   if (staying.length > 0)
     remarks.push(
-      `schedules of other workers stay, although this ${TEAM_FILE} lacks them: ${listNames(staying)}; to end them, commit ${TEAM_FILE}`,
+      `other workers' schedules stay active, although they are not in this ${TEAM_FILE}: ${listNames(staying)}; to remove them, commit ${TEAM_FILE}`,
     )
   return { timetable: { ...(commit && { commit }), schedules }, remarks }
 }

@@ -178,7 +178,7 @@ async function reloadSettingsOnNewCommit(
     })
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
-    const subject = `${TEAM_FILE} of commit ${commit.slice(0, 12)} is refused; the earlier settings stay`
+    const subject = `${TEAM_FILE} of commit ${commit.slice(0, 12)} was rejected, so the previous settings stay in use`
     io.err(`${subject}: ${error.message}\n`)
     await post({
       id: `settings ${commit}`,

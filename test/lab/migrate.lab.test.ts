@@ -223,7 +223,7 @@ done`)
     await meanwhile(0, async () => {
       const first = await done('migrate', 'copy', 'lab.yml', '--to', 'open/open.yml', '--yes')
       console.info(first)
-      expect(first).toContain('what does not come along')
+      expect(first).toContain('not migrated:')
       const again = JSON.parse(
         await done('migrate', 'copy', 'lab.yml', '--to', 'open/open.yml', '--yes', '--json'),
       ) as {

@@ -151,7 +151,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
     const phase = await client.during('that member is back', async () => {
       await site.lab.host('r3').start()
       await sleep(10_000)
-      expect(await followStatus()).toContain('runs with another secret')
+      expect(await followStatus()).toContain('secret differs from the playbook')
     })
     expect(failures(phase)).toEqual({})
   })

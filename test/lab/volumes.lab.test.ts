@@ -135,7 +135,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     await backUp()
     await ask('drop table orders')
     expect(await type('backup', 'create', site.file, '--yes')).toContain(
-      'is marked, because volume shop_orders has 0 rows',
+      'is marked as suspect, because volume shop_orders has 0 rows',
     )
     expect(await type('restore', site.file, '--volume', 'orders', '--yes-name', 'volumes')).toMatch(
       /is now volume shop_orders\.before-\d/,

@@ -195,7 +195,7 @@ export async function* readPages(
   // Fail rather than return a partial list, because an unread page of reviews might withdraw an approval.
   throw new CommandError(
     'refused',
-    `a list of the forge has more than ${MAX_PAGES} pages and was not read to its end`,
+    `a list from the Git server's API has more than ${MAX_PAGES} pages, so it was not read completely`,
   )
 }
 

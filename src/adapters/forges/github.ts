@@ -68,7 +68,7 @@ export function createGithubForge(job: CiJob): Forge {
       if (/^(ghp|github_pat)_/.test(token))
         throw new NotAllowed(
           'unreachable',
-          'GITHUB_TOKEN is a personal token, and GitHub takes checks only from an app, such as GitHub Actions',
+          'GITHUB_TOKEN is a personal token, and GitHub accepts checks only from an app, such as GitHub Actions',
         )
       await callApi('POST', `${base}/check-runs`, {
         name,

@@ -12,7 +12,7 @@ import type { OpenRequest, RequestResult, SendRequest } from '../../run/request.
 import { createDispatcherCacheByProxy, findProxy } from './proxy.ts'
 
 const describeRefusal = (name: string): string =>
-  `${name} is a link-local or metadata address, to which the controller sends nothing`
+  `${name} is a link-local or metadata address, and runbook sends no requests to such addresses`
 
 export function explainWhyUrlIsRefused(url: string): string | undefined {
   if (!isHttpUrl(url)) return `a URL has ${URL_RULE}`
@@ -89,6 +89,9 @@ function dispatch(dispatcher: Dispatcher, request: OpenRequest): Promise<Request
       onResponseError: (_, error) => fail(error),
     },
   )
-  const timer = setTimeout(() => fail(new Error(`${timeoutSeconds} s have passed`)), timeoutSeconds * 1000)
+  const timer = setTimeout(
+    () => fail(new Error(`timed out after ${timeoutSeconds} s`)),
+    timeoutSeconds * 1000,
+  )
   return promise.finally(() => clearTimeout(timer))
 }

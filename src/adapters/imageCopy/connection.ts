@@ -166,7 +166,7 @@ async function listDefaultAuthorities(extraCaFile: string | undefined): Promise<
  */
 export function describeServer(asked: URL, registryUrl: string): string {
   const { host } = new URL(registryUrl)
-  return asked.host === host ? host : `${asked.host}, to which ${host} refers its clients,`
+  return asked.host === host ? host : `${asked.host}, to which ${host} redirects its clients,`
 }
 
 /** Sleeps a second at a time, so that Ctrl-C ends a long wait. */
@@ -228,7 +228,7 @@ function noResponseError(
 ): RegistryError {
   const { message, code = '' } = error as NodeJS.ErrnoException
   const isByName = members.length === 0 || asked.host !== new URL(url).host
-  const signer = isByName ? 'a public authority or by the one in --ca FILE' : "the 'ca' of its playbook"
+  const signer = isByName ? 'a public CA or the CA in --ca FILE' : "the 'ca' of its playbook"
   const certificateHelp = `the server's certificate has to be for ${asked.hostname}, and signed by ${signer}`
   const networkHelp = isByName
     ? 'check the URL, DNS, firewalls and the variables https_proxy and no_proxy'

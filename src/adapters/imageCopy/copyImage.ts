@@ -93,7 +93,7 @@ async function requireNameUsableInTarget(
   const collidingTag = collidingTags.get(reference)
   if (collidingTag !== undefined && (await source.getDigest(names.source, collidingTag)) !== digest)
     throw new RegistryError(
-      `${target.host} takes this tag and ${collidingTag} for the same, but they name different images`,
+      `${target.host} treats this tag and ${collidingTag} as the same tag, but they name different images`,
       'leave one of them out with --except',
       { status: 409 },
     )
@@ -221,7 +221,7 @@ export async function addToReferrersTag(
       (await target.getDigest(names.target, tag)) === null ? null : await target.manifest(names.target, tag)
     const listed = manifest === null ? [] : parseReferrersIndex(manifest)
     if (listed !== undefined) return listed
-    throw new RegistryError(`in ${target.host}, ${tag} is no list of referrers`, 'remove that tag', {
+    throw new RegistryError(`in ${target.host}, ${tag} is not an OCI referrers list`, 'remove that tag', {
       status: 409,
     })
   }

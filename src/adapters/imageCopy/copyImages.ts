@@ -66,7 +66,7 @@ function requireClientsCanLogIn(
       `set the external URL of ${host} to its own name, or add --keep-name if it is to take over ${hostname}`,
       { isGeneral: true },
     )
-  warnings.add(`${redirection}, so they can log in only while ${hostname} leads to ${host}`)
+  warnings.add(`${redirection}, so they can log in only while ${hostname} resolves to ${host}`)
 }
 
 /** Repeats the copy until the source registry has received no new image for a while, or until an image fails. */

@@ -33,7 +33,7 @@ export function askCredentialHelper(
               'install it, or use --username and --password',
             ]
           : [
-              `${program} gave no login for ${host}${reason === '' ? '' : `: ${reason}`}`,
+              `${program} returned no credentials for ${host}${reason === '' ? '' : `: ${reason}`}`,
               `log in to the cloud, then check with: echo ${host} | ${program} get`,
             ]
       reject(new RegistryError(message, help, { isGeneral: true }))

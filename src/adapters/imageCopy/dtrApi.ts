@@ -61,7 +61,7 @@ export function createDtrApi(client: VendorClient, path: string): RepositoryApi 
       )
     },
     async listAllDigests(repository) {
-      const warning = 'DTR does not list its images without a tag'
+      const warning = 'DTR does not list its untagged images'
       const manifests = await readOptionalList(client, `${path}/${repository}/manifests?${page}`, warning)
       return manifests?.map(manifest => readText(manifest, 'digest')).filter(isDigest)
     },

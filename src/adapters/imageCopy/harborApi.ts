@@ -110,7 +110,7 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
       await discardBody(request(VENDOR_API, { method: 'GET', at }, [200, 404])).catch((error: unknown) => {
         if (!hasStatus(error, 401, 403)) throw error
         client.warn(
-          `this login may not list the images of project ${project} (status ${String(error.status)}), as \`migrate back\` has to; a robot needs the permissions 'List Repository' and 'List Artifact'`,
+          `this login may not list the images of project ${project} (status ${String(error.status)}), which \`migrate back\` requires; a robot account needs the permissions 'List Repository' and 'List Artifact'`,
         )
       })
     },
@@ -132,7 +132,7 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
       )
     },
     async listAllDigests(repository) {
-      const artifacts = await listArtifacts(repository, 'Harbor does not list its images without a tag')
+      const artifacts = await listArtifacts(repository, 'Harbor does not list its untagged images')
       const listChildren = (entry: Json) =>
         readList(entry, 'references').map(child => readText(child, 'child_digest'))
       return artifacts?.flatMap(entry => [readText(entry, 'digest'), ...listChildren(entry)]).filter(isDigest)
@@ -211,6 +211,6 @@ function fetchProjectHttpStatus(request: CheckedRequest, project: string): Promi
  */
 export async function requireHarborApiLogin(request: CheckedRequest): Promise<void> {
   if ((await fetchProjectHttpStatus(request, 'library')) !== 401) return
-  const message = "Harbor's API does not take this token, and would hide private projects"
+  const message = "Harbor's API does not accept this token, and would hide private projects"
   throw new RegistryError(message, HARBOR_LOGIN_HELP, { isGeneral: true })
 }

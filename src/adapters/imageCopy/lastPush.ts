@@ -67,8 +67,8 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
   }
   const reason =
     recorded === undefined
-      ? 'no copy of this tag is on record here'
-      : 'both have changed since the last copy on record'
+      ? 'this machine has no record of copying this tag'
+      : 'both have changed since the last recorded copy'
   return { image, why: `old ${imageBySide[oldSide]}, new ${imageBySide[newSide]}; ${reason}` }
 }
 

@@ -84,7 +84,7 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
     try {
       action(path)
     } catch (error) {
-      problem = `the ledger ${path} cannot be used, so a later copy may not know which registry has moved a tag: ${(error as Error).message}`
+      problem = `the copy history in ${path} cannot be used, so a later copy may not know in which registry a tag has changed: ${(error as Error).message}`
     }
   }
   useFile(path => (entries = readLedger(path)))

@@ -116,7 +116,7 @@ async function listUntagged(
   if (digests === undefined && !isDigestExcludedFromCopy(names, 'sha256:*', request))
     stranded.push({
       image: formatImageNameUsedInFlags(names, 'sha256:*', request),
-      why: `this login may not list the images without a tag in ${source.host}; a robot of Harbor needs the permission 'List Artifact'`,
+      why: `this login may not list the untagged images in ${source.host}; a Harbor robot account needs the permission 'List Artifact'`,
     })
   return { digests: digests ?? [], stranded }
 }

@@ -15,7 +15,7 @@ export const VENDOR_API = 'own'
 export const HARBOR_API = '/api/v2.0'
 const HARBOR_SERVICE = 'harbor-registry'
 export const HARBOR_LOGIN_HELP =
-  "Harbor's API takes no --token, and an OIDC user's CLI secret only for a few lists: give --username and --password of a robot account or a local user"
+  "Harbor's API does not accept --token, and accepts an OIDC user's CLI secret only for a few requests: give --username and --password of a robot account or a local user"
 
 /** The token scope for requests that are not about a specific repository. */
 export const NO_SCOPE = ''
@@ -214,7 +214,7 @@ async function fetchToken(
   if (foreignRealm === undefined || [401, 403].includes(reply.status))
     throw createLoginRejectedError(registry, reply.status, text)
   throw new RegistryError(
-    `${new URL(url).host} names ${foreignRealm} as its token service, which may lead to another registry and got no login; ${realm} gives no token (status ${String(reply.status)})`,
+    `${new URL(url).host} names ${foreignRealm} as its token service, which may be another registry, so no credentials were sent there; ${realm} returned no token (status ${String(reply.status)})`,
     `set the registry's external URL to ${url}`,
     { isGeneral: true, status: reply.status },
   )

@@ -85,7 +85,7 @@ function stripSchema1ManifestSignatures(bytes: Buffer): Buffer | undefined {
 /** Returns a help text if the manifest is of a kind that registries often reject (schema 1, or with foreign layers). */
 export function getManifestRejectionAdvice({ bytes }: Pick<Manifest, 'bytes'>): string | undefined {
   if (parseJsonObject(bytes)?.['schemaVersion'] === 1)
-    return 'the image has a manifest of schema 1, which registry 3 refuses: apply the new playbook with version 2.8, or pull the image and push it again'
+    return 'the image has a schema 1 manifest, which registry version 3 rejects: apply the new playbook with version 2.8, or pull the image and push it again'
   if (listManifestParts({ bytes })?.blobs.some(({ isForeign }) => isForeign) === true)
     return "the image has foreign layers: list their URLs under 'registry.foreignLayers' in the new playbook, and apply it"
   return undefined

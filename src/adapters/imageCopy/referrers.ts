@@ -34,7 +34,9 @@ export function createReferrersApi(request: CheckedRequest, warn: (text: string)
     const referrers: Referrer[] = []
     for await (const { status, body } of fetchAllPages(get, first)) {
       if (status === 403)
-        warn(`the referrers of ${repository} may not be listed (status 403), so only their tags are used`)
+        warn(
+          `listing the OCI referrers of ${repository} is forbidden (status 403), so only tagged referrers are found`,
+        )
       const page = status === 200 ? parseReferrers(getProperty(body, 'manifests')) : undefined
       if (page === undefined) return null
       referrers.push(...page)

@@ -58,7 +58,7 @@ export async function selectRepositories(
     await requireImagesForEachPattern([...names], source, request)
     if (!(await hasAnyImage(pairs, source, request)))
       throw new EmptySelectionError(
-        `none of the selected repositories in ${source.host} has an image that is to be copied`,
+        `none of the selected repositories in ${source.host} has an image to copy`,
         `check --except, and what ${describeLogin(request)} may pull`,
       )
     if (request.reverse) await requireKnownPathForCopyBack(pairs, target, request)
@@ -101,7 +101,7 @@ function findPathOfRegistryUrl({ map }: OpenImageCopy, registry: 'old' | 'new'):
 function describeLogin({ copy: { login, token, helper } }: OpenImageCopy): string {
   if (login) return `the login '${login.username}'`
   if (helper !== undefined) return `the login of the credential helper '${helper}'`
-  return token === undefined ? 'a client without a login' : 'this token'
+  return token === undefined ? 'an anonymous client' : 'this token'
 }
 
 function requireListedRepositories(names: readonly string[], source: Registry, request: OpenImageCopy): void {

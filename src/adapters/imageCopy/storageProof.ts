@@ -23,7 +23,7 @@ export function createStorageCheck(
     const namespace = getNamespace(names.target)
     const { isProxyCache } = (await target.repositories.readSettings?.(names.target)) ?? {}
     if (isProxyCache === true)
-      return `project ${namespace} of ${target.host} is a proxy cache, which shows the images of another registry and takes no pushes; choose another project with --to or --map`
+      return `project ${namespace} of ${target.host} is a proxy cache, which shows the images of another registry and accepts no pushes; choose another project with --to or --map`
     // Two cases need no test push. For DTR, we connect directly to its replicas. Harbor's API lists only images that Harbor
     // stores itself, which is enough unless the source could be the same Harbor.
     const isOwnStore =
@@ -45,12 +45,12 @@ async function probeStorage(
   const isInSource = (digest: string): Promise<boolean> => source.hasBlob(names.source, digest)
   try {
     if (!(await withProbeBlob(target, names.target, isInSource))) return undefined
-    return `${source.host} shows at once what is pushed to ${target.host}, so both names lead to the same storage; check the URL, DNS and the storage of both`
+    return `a test push to ${target.host} appeared at once in ${source.host}, so both names use the same storage; check the URL, DNS and the storage of both`
   } catch (error) {
     if (!(error instanceof RegistryError) || error.status === undefined) throw error
     // These are the errors with which a CNCF Distribution mirror ("UNSUPPORTED") and a Harbor proxy cache reject a push.
     if (hasStatus(error, 403, 405) && /: UNSUPPORTED|proxy project/.test(error.message))
-      return `${target.host} lists these images but takes no pushes, like a mirror, a proxy cache or another name of ${source.host} (${error.message}); choose a registry that stores images`
+      return `${target.host} lists these images but accepts no pushes, like a mirror, a proxy cache or another name of ${source.host} (${error.message}); choose a registry that stores images`
     const doubt = `runbook cannot tell whether ${target.host} stores its images or only mirrors them, because a test push failed (${error.message})`
     if (request.isSwitch) return doubt
     target.warnings.add(doubt)

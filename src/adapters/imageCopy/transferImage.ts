@@ -98,7 +98,7 @@ export function createImageTransfer(
       const download = await source.blob(names.source, digest)
       if (download === null) {
         if (isForeign) return
-        throw new IncompleteImageError(`${source.host} does not have its layer ${digest}`)
+        throw new IncompleteImageError(`${source.host} is missing the image's layer ${digest}`)
       }
       try {
         await target.upload(names.target, digest, download.body, download.bytes)
@@ -141,7 +141,7 @@ export function createImageTransfer(
     if (losses.filter(({ error }) => error instanceof IncompleteImageError).length === children.length)
       throw first.error
     throw new StrandedImageError(
-      `this index has lost its image for ${losses.map(({ child }) => child.platform ?? child.digest).join(', ')} (${first.error.message}); its other images were copied, but only by digest; push it again`,
+      `this multi-platform image is missing its image for ${losses.map(({ child }) => child.platform ?? child.digest).join(', ')} (${first.error.message}); its other images were copied, but only by digest; push it again`,
     )
   }
   const copyImage = async (
@@ -153,7 +153,7 @@ export function createImageTransfer(
   ): Promise<boolean> => {
     const manifest = await source.manifest(names.source, digest)
     if (manifest === null)
-      throw new IncompleteImageError(`${source.host} does not have its manifest ${digest}`)
+      throw new IncompleteImageError(`${source.host} is missing the image's manifest ${digest}`)
     if (!hasDigest(manifest, digest))
       throw new IncompleteImageError(
         `${source.host} returns a corrupt manifest for ${digest}: its checksum differs`,
@@ -167,7 +167,7 @@ export function createImageTransfer(
     if (parts.subject !== undefined) onSubject(names, parts.subject)
     const createCacheError = (): Error =>
       new StrandedImageError(
-        `a build cache of buildx, in a form that ${target.host} does not take; ${BUILD_CACHE_ADVICE}`,
+        `this is a buildx build cache, in a format that ${target.host} does not accept; ${BUILD_CACHE_ADVICE}`,
       )
     // Fail before uploading, because Harbor would reject a build cache anyway. It expects every entry of an index to be an image
     // (src/controller/artifact/abstractor.go in Harbor's source).

@@ -39,9 +39,9 @@ export async function checkVisibility(
     return undefined
   }
   const exposure = `${names.source} is private in ${source.host}, but ${names.target} is public in ${target.host}`
-  if (!isNew) target.warnings.add(`${exposure}, and has images there already`)
+  if (!isNew) target.warnings.add(`${exposure}, and already has images there`)
   if (!hasLogin(request.into))
-    return `${exposure}, which is used without a login; give that registry users, or add --allow-public ${oldName}, or --allow-public '*' for all`
+    return `${exposure}, which needs no login; add users to that registry, or add --allow-public ${oldName}, or --allow-public '*' for all`
   return `${exposure}; make it private there, ${request.reverse ? '' : 'give it another name with --map, '}or add --allow-public ${oldName}`
 }
 
@@ -86,10 +86,10 @@ export async function warnOfReplications({ source, target }: CopyPass): Promise<
   for (const { name, direction, url } of (await target.repositories.listReplications?.()) ?? []) {
     const host = URL.canParse(url) ? new URL(url).host : url
     const rule = `the replication rule '${name}' of ${target.host}`
-    if (direction === 'push') target.warnings.add(`${rule} passes the images that match it on to ${host}`)
+    if (direction === 'push') target.warnings.add(`${rule} forwards matching images to ${host}`)
     else if (host === source.host)
       target.warnings.add(
-        `${rule} fetches from ${host}, and may overwrite what clients push after the cutover; disable it`,
+        `${rule} fetches from ${host}, and may overwrite images that clients push after the cutover; disable it`,
       )
   }
 }

@@ -114,7 +114,7 @@ async function sendMail(
       text,
     })
     if (rejected.length > 0)
-      io.err(`the mail did not go to ${rejected.join(', ')}; check mail.to in ${file}\n`)
+      io.err(`the mail was not delivered to ${rejected.join(', ')}; check mail.to in ${file}\n`)
   } catch (error) {
     const { code = 'error', responseCode } = error as { code?: string; responseCode?: number }
     // Report only the error codes, because the mail server's reply may contain the credentials.

@@ -74,6 +74,8 @@ function readIdentities(
     }
   }
   if (found.length === 0)
-    return { error: `there is no identity (AGE-SECRET-KEY-1…) in ${paths.join(', ')}; age-keygen makes one` }
+    return {
+      error: `there is no identity (AGE-SECRET-KEY-1…) in ${paths.join(', ')}; create an identity with age-keygen`,
+    }
   return { found }
 }

@@ -32,7 +32,7 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
   const lastError = stderr.toString().trim().split('\n').at(-1) ?? ''
   if (status !== 0)
     return {
-      error: `'${program}' ended with ${String(status)}${lastError === '' ? '' : `: ${lastError.slice(0, 200)}`}`,
+      error: `'${program}' exited with ${String(status)}${lastError === '' ? '' : `: ${lastError.slice(0, 200)}`}`,
     }
   const output = tryDecodeText(stdout, `the output of '${program}'`)
   if (typeof output !== 'string') return { error: `${output.message}; store the secret as UTF-8` }

@@ -97,7 +97,7 @@ function explainFailure(status: number | null, stderr: string): string {
   if (status !== null && DAMAGED_FILE_CODES.includes(status))
     return 'it is damaged, or was edited or merged without sops; restore it from version control, and change it with `sops edit`'
   if (status !== COULD_NOT_RETRIEVE_KEY)
-    return `'sops' ended with ${String(status)}; run \`sops decrypt\` on the file to see why`
+    return `'sops' exited with ${String(status)}; run \`sops decrypt\` on the file to see why`
   const text = stderr.replaceAll(/\s*\n\s*(?:- )?\|/g, '')
   const recipients = [...text.matchAll(/^ +(\S+): FAILED/gm)].map(([, recipient]) => recipient).join(', ')
   if (/did not match any|no identity matched/.test(text))

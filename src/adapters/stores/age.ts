@@ -123,7 +123,7 @@ async function generateAgeHeaderAndKeyForStreaming(recipients: readonly string[]
     },
   })
   const headerAndEmptyPayload = await encrypter.encrypt('')
-  if (fileKey === undefined) throw new Error('age has made no file key')
+  if (fileKey === undefined) throw new Error('the age library did not generate a file key')
   const emptyPayloadBytes = NONCE_BYTES + TAG_BYTES
   return { header: headerAndEmptyPayload.subarray(0, -emptyPayloadBytes), fileKey }
 }
@@ -174,7 +174,7 @@ async function* decryptPayload(reader: ByteReader, key: KeyObject): Bytes {
   for (let index = 0, isLast = false; !isLast; index++) {
     const chunk = await reader.fill(buffer)
     isLast = await reader.isAtEnd()
-    if (chunk.length < TAG_BYTES) throw createDecryptionError('it ends too early')
+    if (chunk.length < TAG_BYTES) throw createDecryptionError('the file is truncated')
     if (chunk.length === TAG_BYTES && index > 0) throw createDecryptionError('its last chunk is empty')
     const decipher = createDecipheriv(CIPHER, key, buildChunkNonce(index, isLast), {
       authTagLength: TAG_BYTES,

@@ -106,8 +106,8 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   const backupSet = content && { ...content, set: name }
   const setRecord = await readRecord(store, `${name}/set.json`)
   const missing: string[] = []
-  if (text === undefined) missing.push('its document set.json is not there')
-  else if (problem !== undefined) missing.push(`its document set.json ${problem}`)
+  if (text === undefined) missing.push('its set.json is missing')
+  else if (problem !== undefined) missing.push(`its set.json ${problem}`)
   const records = new Map<string, StoredRecord>()
   const snapshots: { [file: string]: Snapshot } = {}
   for (const file of [
@@ -116,7 +116,7 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   ]) {
     const record = await readRecord(store, `${name}/${file}`)
     if (record) records.set(file, record)
-    else missing.push(`${file} was not kept whole`)
+    else missing.push(`${file} was not stored completely`)
     if (!record || !isPointerFile(file)) continue
     const snapshot = await readStoredFile<Snapshot>(store, 'snapshot', `${name}/${file}`)
     if (snapshot) snapshots[file] = snapshot
@@ -144,9 +144,9 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
   })
   const sums = await store.text(`${name}/SHA256SUMS`)
   const listed = parseChecksumFile(sums ?? '')
-  if (sums === undefined) missing.push('it was never read back whole: no SHA256SUMS')
+  if (sums === undefined) missing.push('it was never fully verified: SHA256SUMS is missing')
   else if ([...records].some(([file, { sha256 }]) => listed.get(file) !== sha256))
-    missing.push('it was never read back whole: SHA256SUMS names other files')
+    missing.push('it was never fully verified: SHA256SUMS lists different files')
   const assessment =
     backupSet && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
   return {

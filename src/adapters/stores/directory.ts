@@ -81,7 +81,7 @@ export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawS
         const file = blocks ? statSync(path) : await stat(path)
         if (!file.isFile())
           throw new UnreadableFileError(
-            `${path} cannot be read: it is no regular file`,
+            `${path} cannot be read: it is not a regular file`,
             'put the file back from another copy',
             {
               writtenAt: await readFolderTime(path),
@@ -94,8 +94,8 @@ export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawS
         if (code === 'ENOENT') return undefined
         if (code !== 'EACCES' && code !== 'EPERM') throw toStoreError(error, `${path} cannot be read`)
         throw new UnreadableFileError(
-          `${path} cannot be read: not allowed`,
-          'make the file readable for you',
+          `${path} cannot be read: permission denied`,
+          'make the file readable for your user',
           {
             writtenAt: await readFolderTime(path),
           },
@@ -176,9 +176,9 @@ function errorCodeOf(error: unknown): string | undefined {
 
 const REASON_BY_ERROR_CODE: { readonly [code: string]: string } = {
   ENOSPC: 'the disk is full',
-  ENOENT: 'it is not there',
-  EACCES: 'not allowed',
-  EPERM: 'not allowed',
+  ENOENT: 'it does not exist',
+  EACCES: 'permission denied',
+  EPERM: 'permission denied',
 }
 
 function toStoreError(error: unknown, action: string): unknown {

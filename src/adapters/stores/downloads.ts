@@ -11,7 +11,7 @@ export async function saveDownload(cwd: string, host: HostName, path: string, by
   // Reject backslashes too, because Windows treats them as path separators.
   if (!isPlainFilePath(`/${name}`) || !isPlainFilePath(path) || /\\/.test(name))
     throw new StoreError(
-      `'${name}' cannot be a name in ${DOWNLOADS_DIR}`,
+      `'${name}' is not a valid file name in ${DOWNLOADS_DIR}`,
       "fetch a path without '..' and backslashes",
     )
   const folder = join(cwd, DOWNLOADS_DIR)
@@ -27,7 +27,7 @@ async function requireNoLinks(folder: string, name: string): Promise<void> {
     const status = await lstat(path).catch(() => undefined)
     if (status?.isSymbolicLink())
       throw new StoreError(
-        `${path} is a symbolic link, and a download may not leave ${DOWNLOADS_DIR}`,
+        `${path} is a symbolic link, and downloads must stay inside ${DOWNLOADS_DIR}`,
         'remove the link, then resume',
       )
   }

@@ -17,7 +17,7 @@ export function openHostFolderStore(host: string, path: string, session: () => P
   const storeError = (problem: string, stderr = '', mayBeDone = false): StoreError =>
     new StoreError(
       `${host}: ${problem}${stderr === '' ? '' : `: ${stderr.trim()}`}`,
-      'look at the disk of that host, then resume',
+      'check the disk of that host, then resume',
       mayBeDone,
     )
   const explainUnreadFile = async (file: string): Promise<StoreError> => {
@@ -29,7 +29,7 @@ export function openHostFolderStore(host: string, path: string, session: () => P
   const store: RawStore = {
     async put(name, bytes) {
       const connection = await session()
-      if (connection.take === undefined) throw storeError('this way to it takes no large files')
+      if (connection.take === undefined) throw storeError('the connection cannot upload large files')
       let from = 0
       for await (const piece of rechunk(bytes, PIECE_BLOCKS * BLOCK_BYTES)) {
         const exit = await connection.take(pathOf(name), from, piece, '0600')
@@ -46,7 +46,7 @@ export function openHostFolderStore(host: string, path: string, session: () => P
         if (piece.bytes.length > 0) yield piece.bytes
         if (from * BLOCK_BYTES + piece.bytes.length >= piece.size) return
         if (piece.bytes.length < PIECE_BLOCKS * BLOCK_BYTES)
-          throw storeError(`${pathOf(name)} ends before its end`)
+          throw storeError(`${pathOf(name)} ended before its full size was read`)
       }
     },
     async text(name) {

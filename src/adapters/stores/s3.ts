@@ -83,7 +83,7 @@ export function openS3Store(options: S3Options): RawStore {
   return {
     discardUnfinished,
     async put(name, bytes, expected) {
-      const [url, failure] = [urlOfKey(prefix + name), `${name} could not be put into ${bucket}`]
+      const [url, failure] = [urlOfKey(prefix + name), `${name} could not be uploaded to ${bucket}`]
       const reader = createReader(bytes)
       try {
         const body = await reader.listPieces(MIN_PART_BYTES)
@@ -195,9 +195,7 @@ function parseListing({ text: xml }: S3Answer, failure: string) {
   if (!/<\/ListBucketResult>|<ListBucketResult[^>]*\/>/.test(xml))
     throw createS3Error(
       failure,
-      xml.includes('<ListBucketResult')
-        ? 'its listing is incomplete'
-        : 'what came back is not an answer of S3',
+      xml.includes('<ListBucketResult') ? 'its listing is incomplete' : 'the reply is not an S3 response',
     )
   const objects = listXmlContents(xml, 'Contents').map((entry): ListedObject => ({
     key: readXmlElement(entry, 'Key') ?? '',
@@ -232,7 +230,7 @@ async function uploadInParts(
   if ((expected ?? 0) > MAX_PARTS * MAX_PART_BYTES) throw createTooManyPartsError(failure)
   const started = requireSuccess(await ask({ method: 'POST', url: `${url}?uploads=` }), failure)
   const uploadId = readXmlElement(started.text, 'UploadId') ?? ''
-  if (uploadId === '') throw createS3Error(failure, 'no upload was begun')
+  if (uploadId === '') throw createS3Error(failure, 'the store did not start the upload')
   const uploadQuery = `uploadId=${encodeURIComponent(uploadId)}`
   const uploadUrl = `${url}?${uploadQuery}`
   const etags: string[] = []
@@ -267,7 +265,7 @@ async function uploadInParts(
     }
     // S3 can respond with status 200 and then report an error in the body.
     if (!requireSuccess(completed, failure).text.includes('<Error>')) return
-    const reason = readXmlElement(completed.text, 'Message') ?? 'the parts were not put together'
+    const reason = readXmlElement(completed.text, 'Message') ?? 'the multipart upload was not completed'
     throw createS3Error(failure, reason)
   } catch (error) {
     await ask({ method: 'DELETE', url: uploadUrl }).catch(() => undefined)
@@ -292,11 +290,14 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
     const response = await open({ method: 'GET', url, headers: offset === 0 ? {} : remainingRange })
     const code = readXmlElement(response.text, 'Code') ?? ''
     if (code === 'NoSuchKey')
-      throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or take another backup')
+      throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or use another backup')
     if (OBJECT_REFUSED.test(code)) throw createRefusedObjectError(response, failure, undefined)
     requireSuccess(response, failure)
     if (offset > 0 && response.status !== 206)
-      throw createS3Error(failure, 'it broke off, and the store gives no ranges')
+      throw createS3Error(
+        failure,
+        'the download was interrupted, and the store does not support range requests',
+      )
     etag ??= response.headers.get('etag') ?? undefined
     try {
       for await (const chunk of response.body) {
@@ -308,7 +309,7 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
       return
     } catch (error) {
       if (++interruptions > MAX_INTERRUPTIONS)
-        throw createS3Error(`${name} broke off on its way from ${bucket}`, rootCauseMessage(error))
+        throw createS3Error(`the download of ${name} from ${bucket} was interrupted`, rootCauseMessage(error))
       await clock.sleep(1000 * interruptions)
     }
   }
@@ -332,7 +333,7 @@ function requireSuccess(response: S3Answer, failure: string): S3Answer {
   const { status, text, mayBeDone } = response
   if (status < 200 || status > 299) throw createS3Error(failure, describeRefusal(response), mayBeDone)
   if (/^\s*<(!doctype html|html)/i.test(text))
-    throw createS3Error(failure, 'a web page came back, which is not an answer of S3')
+    throw createS3Error(failure, 'the reply is a web page, not an S3 response')
   return response
 }
 

@@ -281,13 +281,10 @@ const HELP_BY_REASON: readonly (readonly [RegExp, string])[] = [
     "the store's certificate is not valid now: renew it, or set this machine's clock",
   ],
   [/altnames/, "the store's certificate is for another name: write that name in 'endpoint'"],
-  [
-    /certificate/i,
-    "name the authority of the store's certificate in the playbook, beside 'bucket': `ca: FILE`",
-  ],
+  [/certificate/i, "name the CA of the store's certificate in the playbook, beside 'bucket': `ca: FILE`"],
   [
     /wrong version number|HTTP request to an HTTPS/i,
-    "the store uses the other one of http:// and https://: correct 'endpoint'",
+    "'endpoint' has the wrong scheme: switch between http:// and https://",
   ],
   [/ExpiredToken|token.* expired/i, 'the temporary keys have expired: fetch new ones'],
   [
@@ -300,7 +297,7 @@ const HELP_BY_REASON: readonly (readonly [RegExp, string])[] = [
     /AuthorizationHeaderMalformed|PermanentRedirect|InvalidRegion/,
     "the bucket is in another region: correct 'region' and 'endpoint'",
   ],
-  [/NoSuchBucket/, "runbook creates no bucket: check 'bucket' and 'endpoint'"],
+  [/NoSuchBucket/, "runbook does not create buckets: check 'bucket' and 'endpoint'"],
   [
     /InvalidObjectState/,
     "the store has archived the file: restore the backup's objects there, as with `aws s3api restore-object`, and wait until they are back",
@@ -311,25 +308,25 @@ const HELP_BY_REASON: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /cap exceeded|cap_exceeded/i,
-    'the account has reached a cap on its storage or traffic: raise that at the provider',
+    'the account has reached a cap on its storage or traffic: raise the cap at the provider',
   ],
-  [/Quota|StorageFull/i, 'the bucket is full: make room, also by expiring old versions'],
+  [/Quota|StorageFull/i, 'the bucket is full: free space, for example by expiring old versions'],
   [
     /explicit deny/i,
     'a policy forbids this request, whatever rights the keys have: change the policy that the message names',
   ],
-  [/not authorized to perform/i, 'give the keys the right that the message names'],
+  [/not authorized to perform/i, 'give the access key the permission that the message names'],
   [
-    /not an answer of S3/,
+    /not an S3 response/,
     "'endpoint' must be the address of the store's S3 API, and not that of its console or of a login page",
   ],
   [
     /listing is incomplete/,
-    "the store, or a proxy before it, does not list in pages as S3's ListObjectsV2 does: update it, or use another store",
+    "the store, or a proxy in front of it, does not paginate listings as S3's ListObjectsV2 does: update it, or use another store",
   ],
   [
     /AccessDenied/,
-    'the keys lack a right: s3:ListBucket, s3:GetObject, s3:PutObject and s3:AbortMultipartUpload are needed, and s3:DeleteObject for `keep`',
+    'the access key is missing a permission: s3:ListBucket, s3:GetObject, s3:PutObject and s3:AbortMultipartUpload are needed, and s3:DeleteObject for `keep`',
   ],
   [
     /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|timeout/i,

@@ -22,12 +22,12 @@ export async function requireWorkingDecryptionKey(
     if (recipients.length === 0)
       throw new CommandError(
         'refused',
-        `${identity.secret} is no valid age key`,
-        '`runbook new key` makes one; nothing was changed',
+        `${identity.secret} is not a valid age key`,
+        '`runbook new key` creates a key; nothing was changed',
       )
     throw new CommandError(
       'refused',
-      `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: a test of encrypting and decrypting one byte failed: ${error.message}`,
+      `the identity ${identity.secret} cannot decrypt a backup encrypted for ${recipients.join(', ')}; a test decryption failed: ${error.message}`,
       'add the public key of the identity (`age-keygen -y KEYFILE` prints it) to backup.encrypt.recipients; nothing was changed',
     )
   }

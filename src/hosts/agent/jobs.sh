@@ -87,7 +87,7 @@ rb_job() {
     rb_start >/dev/null
   else
     rb_none=none
-    echo "nothing could be noted in $rb_dir (is the disk full?)" >&2
+    echo "nothing could be written to $rb_dir (is the disk full?)" >&2
   fi
   rb_fence= rb_steps=
   rb_mark e "$1" 0

@@ -89,7 +89,7 @@ export function parseLease(text: string, writeError?: string): LeaseStatus {
   const [header = '', nonce = '', record = '', ended] = text.replace(/\n$/, '').split('\n')
   const [, epoch, age = '', uptime, booted] = LEASE_HEADER.exec(header) ?? []
   if (epoch === undefined)
-    throw new SyntaxError(`cannot parse the host's lease status: ${header.slice(0, 80)}`)
+    throw new SyntaxError(`cannot parse the host's lock status: ${header.slice(0, 80)}`)
   return {
     epoch: Number(epoch),
     nonce,

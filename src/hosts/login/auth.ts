@@ -74,13 +74,13 @@ export async function listAuthAttempts(
   if (options.privateKeys !== undefined && host.identityFile === undefined) {
     for (const text of options.privateKeys) {
       const key = ssh2Module.utils.parseKey(text)
-      if (key instanceof Error) unusable.push(`a given private key: ${key.message}`)
+      if (key instanceof Error) unusable.push(`the supplied private key: ${key.message}`)
       else addKey('given key', key)
     }
   } else {
     if (agent !== undefined && !route.identitiesOnly) {
       const keyFiles = route.identities.map(({ file }) => expandHome(file, home))
-      addAgent('the keys of the agent', await agentPreferringKeys(keyFiles, agent, ssh2Module))
+      addAgent("the SSH agent's keys", await agentPreferringKeys(keyFiles, agent, ssh2Module))
     }
     for (const { file, wanted } of route.identities) await addFile(file, wanted)
   }

@@ -264,7 +264,7 @@ function readKnownKeyAlgorithms(host: Host, route: SshRoute, hostKeyStore: HostK
     return hostKeyStore.algorithms(route)
   } catch (error) {
     const message = `${host.name}: the known host keys cannot be read: ${errorMessage(error)}`
-    const help = 'Make the file readable, or take it out of the list.'
+    const help = 'Make the file readable, or remove it from the list of known_hosts files.'
     throw new Unreachable(host.name, 'hostkey', message, help)
   }
 }

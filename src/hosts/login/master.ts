@@ -135,7 +135,9 @@ async function startMasterProcess(
     // Detach `ssh` from the terminal, so that it neither receives Ctrl-C nor prompts there.
     child = spawn(program, [...args, '--', address], { stdio, detached: true, env: askpass.env })
     child.once('error', error => {
-      resolve((error as NodeJS.ErrnoException).code === 'ENOENT' ? `there is no "${program}"` : error.message)
+      resolve(
+        (error as NodeJS.ErrnoException).code === 'ENOENT' ? `"${program}" was not found` : error.message,
+      )
     })
     child.once('exit', (ended, signal) => resolve(ended ?? signal ?? ''))
   })

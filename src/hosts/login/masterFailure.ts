@@ -58,7 +58,7 @@ export function explainMasterFailure(exit: MasterExit): Unreachable {
   const configAdvice = helpForSshConfigError(errorText)
   if (configAdvice !== undefined)
     return unreachable('connect', `ssh does not start: ${lastLines}`, configAdvice)
-  const why = lastLines === '' ? `ssh ended with ${code}` : lastLines
+  const why = lastLines === '' ? `ssh exited with ${code}` : lastLines
   return unreachable('connect', `no connection: ${why}`, CONNECT_HELP.connect)
 }
 
@@ -76,7 +76,7 @@ const UNTRUSTED_HOST_KEY =
   /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|host key is known/i
 const KEY_ERROR_LINE = /^(Load key|Load certificate|Permissions|sign_and_send_pubkey)/
 const REVOKED_KEY_HELP = 'Do not connect to this host until its revoked SSH host key has been replaced.'
-const INSTALL_SSH_HELP = 'Install an OpenSSH client, or take "transport: openssh" out of the playbook.'
+const INSTALL_SSH_HELP = 'Install an OpenSSH client, or remove "transport: openssh" from the playbook.'
 
 function describeHostKeyProblem(errorText: string, debugLog: string): string {
   const { hostKey } = parseHostKeyFromLog(debugLog)
@@ -102,7 +102,7 @@ function readFingerprintFromKnownHosts(file: string, line: number): string {
 
 function suggestFixForHostKey(errorText: string): string {
   return /HAS CHANGED/i.test(errorText)
-    ? 'This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then take the old key out with ssh-keygen -R.'
+    ? 'This may be a man-in-the-middle attack. If the host was rebuilt, compare the fingerprint on its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), then remove the old key with ssh-keygen -R.'
     : "Compare the fingerprint on the host's console, then add the key to known_hosts with ssh-keyscan. Or set ssh.hostKeys: accept-new."
 }
 

@@ -18,8 +18,8 @@ export function checkPinnedHostKey(
     return new Unreachable(
       host,
       'hostkey',
-      `${hostLabel}: cannot verify that this is the host that the plan was made with: it shows ${presented}, the plan saw a key of another kind, ${pinned}`,
-      'ssh-keyscan shows all its keys. If the key from the plan is among them, add it to known_hosts on this machine. If not, the host was rebuilt or this is a man-in-the-middle attack.',
+      `${hostLabel}: cannot verify that this is the host that the plan was made with: it shows ${presented}, but the plan recorded a key of another type, ${pinned}`,
+      "ssh-keyscan lists all of the host's keys. If the key from the plan is among them, add it to known_hosts on this machine. If not, the host was rebuilt or this is a man-in-the-middle attack.",
     )
   return new Unreachable(
     host,

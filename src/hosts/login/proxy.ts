@@ -25,7 +25,7 @@ export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = proc
   const ended = new Promise<string>(resolve => {
     child.once('error', error => resolve(error.message))
     child.once('close', (code, signal) => {
-      resolve(`it ended with ${signal ?? String(code)}${stderr.trim() === '' ? '' : `: ${stderr.trim()}`}`)
+      resolve(`it exited with ${signal ?? String(code)}${stderr.trim() === '' ? '' : `: ${stderr.trim()}`}`)
     })
   })
   const stream = joinStdio(child)

@@ -41,7 +41,10 @@ export function connectTimeoutError(attempt: ConnectAttempt): Unreachable {
     new Unreachable(host, 'timeout', `${hostLabel}: ${problem} within ${connectTimeoutSeconds} s`, help)
   if (phase === 'connect') return timeoutError('no TCP connection', CONNECT_HELP.connect)
   if (phase === 'banner')
-    return timeoutError('connected, but the SSH server did not finish its greeting', CONNECT_HELP.banner)
+    return timeoutError(
+      'connected, but the SSH server did not finish sending its banner',
+      CONNECT_HELP.banner,
+    )
   return timeoutError('the login did not finish', CONNECT_HELP.slowLogin)
 }
 
@@ -95,7 +98,7 @@ export function loginRefusedError(
 export function droppedBeforeBannerError(host: string, hostLabel: string, serverText?: string): Unreachable {
   const [problem, help] = hasNotAllowedNotice(serverText)
     ? ['the server says "Not allowed at this time"', CONNECT_HELP.penalty]
-    : ['the server hung up before its greeting', CONNECT_HELP.turnedAway]
+    : ['the server closed the connection before its SSH banner', CONNECT_HELP.turnedAway]
   return new DroppedBeforeBanner(host, 'connect', `${hostLabel}: ${problem}`, help)
 }
 
@@ -109,11 +112,11 @@ const CONNECT_ERRORS: { readonly [code: string]: string } = {
   // macOS 15 also reports EHOSTUNREACH if the terminal lacks permission to use the local network.
   EHOSTUNREACH:
     process.platform === 'darwin'
-      ? 'no route to the host, or macOS keeps this terminal from the local network (System Settings, Privacy & Security, Local Network)'
+      ? 'no route to the host, or macOS denies this terminal access to the local network (System Settings, Privacy & Security, Local Network)'
       : 'no route to the host',
-  ENETUNREACH: 'no route to its network',
-  ENOTFOUND: 'the name is not known',
-  EAI_AGAIN: 'the name could not be looked up',
+  ENETUNREACH: "no route to the host's network",
+  ENOTFOUND: 'the host name was not found',
+  EAI_AGAIN: 'the DNS lookup of the host name failed',
   ETIMEDOUT: 'no answer',
 }
 
@@ -121,19 +124,19 @@ export const CONNECT_HELP = {
   connect:
     'Check the address and port in the playbook, that the host is up, and that no firewall is in between.',
   banner:
-    'Check that an SSH server listens on this port (it may be hung or out of memory), and that it takes modern algorithms.',
+    'Check that an SSH server listens on this port (it may be hung or out of memory), and that it accepts modern algorithms.',
   algorithms:
     "The server accepts none of the built-in SSH client's algorithms. In the playbook, set ssh.transport: openssh.",
   postQuantum:
     "The server may require the post-quantum key exchange mlkem768x25519-sha256, which this Node.js lacks because its OpenSSL is older than 3.5. Use a Node.js from nodejs.org, or runbook's single executable. For this or any other key exchange, you can also set ssh.transport: openssh in the playbook, if this machine's ssh can log in.",
   slowLogin: "Check the host's name service and PAM; a login that waits for DNS is the usual cause.",
   brokenLogin:
-    "Try again. If it stays so, the server's log says why it hung up (an account that has expired or is locked, a login that crashes).",
+    "Try again. If it fails again, check the server's log (for an expired or locked account, or a login that crashes).",
   turnedAway:
-    'The SSH server limits how many may log in at once (MaxStartups), or its log says why it hung up. Try again.',
+    'Try again: the SSH server may limit simultaneous logins (MaxStartups). Otherwise check its log.',
   penalty:
-    'The SSH server blocks an address for a while after failed or broken logins (PerSourcePenalties, from OpenSSH 9.8), or too many log in at once (MaxStartups). Wait some minutes; its log says which.',
+    'Either the SSH server has blocked this address after failed or aborted logins (PerSourcePenalties, from OpenSSH 9.8), or there are too many logins at once (MaxStartups). Its log shows which. Wait a few minutes.',
   secondWay:
-    "Set the second factor as this host's password in the playbook: 'password: prompt:Code' asks you once, 'password: cmd:PROGRAM' takes what a program prints.",
+    "Set the second factor as this host's password in the playbook: 'password: prompt:Code' asks you once, 'password: cmd:PROGRAM' uses a program's output.",
   auth: 'Check user and identityFile in the playbook, and ~/.ssh/authorized_keys on the host.',
 }

@@ -158,7 +158,12 @@ function resolveProxy(host: Host, config: SshConfig | undefined, tokens: TokenVa
   )
   if (unsafeValue !== undefined) {
     const message = `${host.name}: ${JSON.stringify(unsafeValue)} contains characters that are unsafe in a ProxyCommand`
-    throw new Unreachable(host.name, 'connect', message, 'Give the host a plain name and user.')
+    throw new Unreachable(
+      host.name,
+      'connect',
+      message,
+      'Use a host name and a user name without special characters.',
+    )
   }
   const command = expandTokens(config.proxyCommand, tokens)
   if (command !== undefined) return { command }

@@ -201,7 +201,7 @@ function resolveJumpHost(host: Host, visitedHosts: readonly string[], options: S
 
 function jumpCycleError(host: string, jumpChain: readonly string[]): Unreachable {
   const text = `the jump hosts form a cycle: ${jumpChain.join(' through ')}`
-  return new Unreachable(host, 'connect', text, 'Take one "jump" (or ProxyJump) away.')
+  return new Unreachable(host, 'connect', text, 'Remove one "jump" (or ProxyJump) setting.')
 }
 
 async function openTunnel(

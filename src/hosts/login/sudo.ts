@@ -51,8 +51,8 @@ export function answerSudoPrompt(
       settle(isSudoFailure ? sudoRefusedError(host, err.trim()) : new ShellLost(false, (out + err).trim()))
     }
     const timer = setTimeout(() => {
-      const last = err.trim() === '' ? 'it said nothing' : `its last words: ${err.trim().slice(-200)}`
-      const reason = `sudo did not finish within ${limitMs / 1000} s (${last}); it may ask for something else than the password, or wait for a name service`
+      const last = err.trim() === '' ? 'it printed nothing' : `its last output: ${err.trim().slice(-200)}`
+      const reason = `sudo did not finish within ${limitMs / 1000} s (${last}); it may be prompting for something other than the password, or waiting for a name service`
       settle(sudoRefusedError(host, reason))
     }, limitMs)
     const settle = (error?: Error): void => {

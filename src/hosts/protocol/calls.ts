@@ -242,12 +242,12 @@ function encodeRunFileRequestArgs(action: RunStoreAction): (string | number)[] {
 }
 
 function validateNonce(nonce: string): string {
-  if (!/^[a-z0-9]+$/i.test(nonce)) throw new RangeError('a nonce is letters and digits')
+  if (!/^[a-z0-9]+$/i.test(nonce)) throw new RangeError('a nonce must contain only letters and digits')
   return nonce
 }
 
 function escapeSingleLine(text: string): string {
-  if (text.includes('\n')) throw new RangeError('what is said about a lease is one line')
+  if (text.includes('\n')) throw new RangeError('the text stored with a host lock must be a single line')
   return escapeBytes(new TextEncoder().encode(text))
 }
 

@@ -109,10 +109,15 @@ export function createHostLink(
           const isRefused = !error.greeted && !connection.closed()
           if (isRefused && losses > 1 && (!hasAnswered || isPastDeadline)) throw options.refused(error.noise)
           if (!hasAnswered && losses > 1 && isPastDeadline)
-            throw options.refused(error.noise === '' ? 'it says nothing after the login' : error.noise)
+            throw options.refused(error.noise === '' ? 'it prints nothing after the login' : error.noise)
           if (losses > MIN_RETRIES_AFTER_LOSS && isPastDeadline) {
             const message = `${name}: the connection was lost ${losses} times in a row`
-            throw new Unreachable(name, 'lost', message, 'Look at the network to this host, then resume.')
+            throw new Unreachable(
+              name,
+              'lost',
+              message,
+              'Check the network to this host, then resume the run.',
+            )
           }
           await sleepWithJitter(Math.min(2000, 50 * 2 ** losses))
         }

@@ -190,7 +190,7 @@ async function sendProbes(
         result === 'late' && !ends.has(id)
           ? 'was not answered in time'
           : `was stopped after ${ceilToSeconds(timeoutMs)} s`
-      return { code: undefined, stdout, stderr: appendNote(stderr, `the question ${reason}`) }
+      return { code: undefined, stdout, stderr: appendNote(stderr, `the query ${reason}`) }
     })
   })
 }

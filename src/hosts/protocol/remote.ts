@@ -76,7 +76,7 @@ async function writeRemoteFile(
   if (!path.startsWith('/') || path.endsWith('/'))
     throw new RangeError(`a file to write needs an absolute path: ${path}`)
   if (!/^((keep|narrow):)?[0-7]{3,4}$/.test(mode))
-    throw new RangeError(`a file's mode is three or four octal digits, as a string: ${mode}`)
+    throw new RangeError(`a file mode must be a string of three or four octal digits: ${mode}`)
   const calls: AgentCall[] = [...fenceCalls(fence), { call: 'open', id: 0, path, mode }]
   for (let offset = 0; offset < content.length; offset += DATA_BYTES)
     calls.push({ call: 'data', bytes: content.subarray(offset, offset + DATA_BYTES) })

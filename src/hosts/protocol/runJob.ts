@@ -19,17 +19,17 @@ export const JOB_START_TIMEOUT_MS = 60_000
 const STOP_GRACE_MS = 60_000
 
 const NOTES = {
-  gone: 'the command was started, and is gone without an exit code (killed, or the host went down): its progress is unknown',
+  gone: 'the command started, but ended without an exit code (killed, or the host went down): its progress is unknown',
   rebooted:
-    'the command was started, and is gone without an exit code, because the host has rebooted: its progress is unknown',
+    'the command started, but the host rebooted before it returned an exit code: its progress is unknown',
   restarted:
-    'the host rebooted after the command was sent, or did not tell its uptime: it is unknown whether the command started and how far it got',
-  neverSeen: 'the host knows no such command: it never began, or was forgotten',
+    'the host rebooted after the command was sent, or did not report its uptime: it is unknown whether the command started and how far it got',
+  neverSeen: 'the host has no record of the command: it never started, or the record is gone',
   forgotten:
     'the command was started, but the host has no record of it (the host crashed before saving the record, or was restored from a snapshot): its progress is unknown',
   unlocked:
     'the connection was lost after the command was sent, and the host has neither a record of it nor the lock of this run, as after a reboot with a full disk: its progress is unknown',
-  cancelled: `the command was not started: the host did not get to it within ${JOB_START_TIMEOUT_MS / 1000} s, and will not any more`,
+  cancelled: `the command was not started: it was cancelled after waiting ${JOB_START_TIMEOUT_MS / 1000} s for the host to start it`,
 }
 
 interface JobHost {
@@ -54,7 +54,7 @@ interface TrackedJob {
 export async function runJob(target: JobHost, line: CommandLine, options: ExecOptions): Promise<Exit> {
   const seconds = String(ceilToSeconds(options.timeoutMs))
   const timeoutNote = options.renewsTimeout
-    ? `stopped, since it has moved hardly any data for ${seconds} s`
+    ? `stopped, since it transferred almost no data for ${seconds} s`
     : `stopped after ${seconds} s, its time limit`
   const output = createJobOutput(options.onLine)
   const { finish } = output

@@ -30,7 +30,7 @@ export function createMarkerScanner(nonce: string): (chunk: Uint8Array) => Scann
         pending = Buffer.from(rest.subarray(markerStart))
         return pieces
       }
-      if (end === -1) throw new SyntaxError('a mark from the host has no end')
+      if (end === -1) throw new SyntaxError("the host's output has an unterminated protocol line")
       pieces.push({ mark: rest.toString('latin1', markerStart + prefix.length, end).split(' ') })
       rest = rest.subarray(end + 1)
     }

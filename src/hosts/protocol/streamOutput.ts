@@ -49,7 +49,11 @@ export function streamOutput(
       const answered = shell.ask([call], [call.id], sink, LONGEST_MS + RESPONSE_GRACE_MS, statusById)
       if ((await Promise.race([answered, stalled, unwanted])) === 'stalled') {
         close()
-        return { code: undefined, stdout: '', stderr: `no data has come for ${ceilToSeconds(timeoutMs)} s` }
+        return {
+          code: undefined,
+          stdout: '',
+          stderr: `no data was received for ${ceilToSeconds(timeoutMs)} s`,
+        }
       }
       const [code] = statusById.get(call.id) ?? []
       return { code: code === undefined ? undefined : Number(code), stdout: '', stderr: stderr.text() }

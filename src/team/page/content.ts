@@ -75,9 +75,9 @@ export async function readTeamPage(
         ifEmpty: 'No cluster is watched: team.yml has no status or drift schedule.',
         entries: clusters,
       },
-      { title: 'Open changes', ifEmpty: 'No change waits.', entries: open.map(describeChange) },
+      { title: 'Open changes', ifEmpty: 'No change is waiting.', entries: open.map(describeChange) },
       { title: 'Runs', ifEmpty: 'Nothing has run yet.', entries: runs },
-      { title: 'Drills', ifEmpty: 'No drill was carried out here yet.', entries: drills },
+      { title: 'Drills', ifEmpty: 'No drill has been run here yet.', entries: drills },
       { title: 'Schedules', ifEmpty: 'There are no schedules.', entries: schedules.map(describeSchedule) },
     ],
   }
@@ -106,7 +106,7 @@ function describeHealth(
       ['Playbook', nameTarget({ file, inventory })],
       ['Checked', formatTime(endedAt)],
     ],
-    texts: [{ title: 'What status says', text: said, isOpen: tone !== 'good' }],
+    texts: [{ title: 'Status output', text: said, isOpen: tone !== 'good' }],
   }
 }
 
@@ -121,7 +121,7 @@ function describeCluster(driftCheck: ScheduleStatus): Entry {
     if (health) return [stateOf(health), toneOf(health)]
     if (code === exits.unreachable) return ['a host does not answer', 'bad']
     if (groups.some(([, margin]) => margin.members > 0 && isMajorityLost(margin)))
-      return ['a group has no quorum', 'bad']
+      return ['a quorum is lost', 'bad']
     if (code === exits.changes) return [`drift: ${pluralize(wrong.length, 'step')} would run`, 'warn']
     if (code !== exits.ok) return [`the check failed with exit code ${code}`, 'bad']
     return isDegraded ? ['members are down', 'warn'] : ['matches its playbook', 'good']
@@ -154,7 +154,7 @@ function describeChange(change: ChangeDetails): Entry {
   return {
     anchor: id,
     title: `${change.cluster}: ${nameTarget(change)}`,
-    state: isWaiting ? 'waits for approval' : progress,
+    state: isWaiting ? 'waiting for approval' : progress,
     tone: isFailed ? 'bad' : code === exits.ok ? 'good' : isWaiting ? 'warn' : 'plain',
     facts: [
       ['Change', id],
@@ -243,7 +243,7 @@ function describeSchedule(schedule: ScheduleStatus): Entry {
   return {
     anchor: `schedule-${name}`,
     title: name,
-    state: wrong === undefined ? 'did not run yet' : result,
+    state: wrong === undefined ? 'has not run yet' : result,
     tone: wrong === undefined ? 'plain' : wrong.length === 0 ? 'good' : 'warn',
     facts: [
       ['Task', `${does} of ${nameTarget(schedule)}`],

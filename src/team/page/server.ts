@@ -32,16 +32,16 @@ export async function servePage(
         })
         .end(body)
     if (!hostNames.includes(toHostName(`http://${request.headers.host ?? ''}`)))
-      return answer(421, 'This host name is not that of `link` in team.yml.\n')
-    if (request.method !== 'GET' && request.method !== 'HEAD') return answer(405, 'This page only reads.\n')
+      return answer(421, 'The requested host name does not match `link` in team.yml.\n')
+    if (request.method !== 'GET' && request.method !== 'HEAD') return answer(405, 'This page is read-only.\n')
     if (request.url?.split('?')[0] !== '/') return answer(404, 'The page is at /.\n')
     if (cached === undefined || performance.now() > cached.untilMs)
       cached = { page: render(), untilMs: performance.now() + CACHE_MS }
     cached.page.then(
       page => answer(200, page, 'text/html'),
       (error: unknown) => {
-        log(`the page cannot be made: ${(error as Error).message}\n`)
-        answer(503, 'The page cannot be made now. The log of `runbook team page` says why.\n')
+        log(`the page could not be generated: ${(error as Error).message}\n`)
+        answer(503, 'The page could not be generated. See the log of `runbook team page`.\n')
       },
     )
   })
@@ -49,7 +49,7 @@ export async function servePage(
     throw new CommandError(
       'usage',
       `port ${port} cannot be used: ${(error as Error).message}`,
-      'choose another with --listen',
+      'choose another port with --listen',
     )
   })
   return server

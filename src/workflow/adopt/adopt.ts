@@ -81,7 +81,7 @@ export async function adoptCluster(
     if (hasRegistry === undefined)
       throw new CommandError(
         'refused',
-        `${options.address} has a registry, and how it is set up could not be read`,
+        `${options.address} has a registry, but its configuration could not be read`,
         'the SSH user must be able to read /etc/docker/registry/config.yml (try --sudo nopasswd), and the file must be valid YAML',
       )
     throw createNotManagerError(options.address, first.facts)
@@ -179,7 +179,7 @@ function choosePlaybookName(
   { name, address }: AdoptOptions,
   nameInAuditLog: string | undefined,
 ): { readonly name: string; readonly nameFrom: string } {
-  if (name !== undefined) return { name, nameFrom: 'the name that was given' }
+  if (name !== undefined) return { name, nameFrom: 'the name that you gave' }
   if (nameInAuditLog !== undefined)
     return { name: nameInAuditLog, nameFrom: `the name that runbook last used on ${address}` }
   return {
@@ -222,7 +222,7 @@ function createNotManagerError(address: string, facts: Facts): CommandError {
     return new CommandError(
       'refused',
       `${address} is a manager, and its swarm has no leader: the list of nodes cannot be read`,
-      'bring managers back first',
+      'first bring back enough managers for a quorum',
     )
   const state = getProperty(swarm, 'state')
   const advice = findSwarmOutage(facts, address, 'ucp')?.help
@@ -234,7 +234,7 @@ function createNotManagerError(address: string, facts: Facts): CommandError {
     )
   return new CommandError(
     'usage',
-    `${address} is no manager of a swarm${typeof state === 'string' ? ` (its engine says: ${state === 'active' ? 'a worker' : state})` : ''}`,
+    `${address} is not a swarm manager${typeof state === 'string' ? ` (Docker reports: ${state === 'active' ? 'a worker' : state})` : ''}`,
     'name a manager: --from ssh://USER@MANAGER',
   )
 }

@@ -69,7 +69,7 @@ export async function concludeBackup(
   if (!created) return []
   if (created.replacedAt !== undefined)
     io.err(
-      `warning[${CLUSTER_REPLACED}] ${describeReplacedBackups([created])}\n  = help: stop this cluster's backups. If it is the one in use, see \`runbook explain ${CLUSTER_REPLACED}\`\n`,
+      `warning[${CLUSTER_REPLACED}] ${describeReplacedBackups([created])}\n  = help: stop this cluster's backups. If this is the live cluster, see \`runbook explain ${CLUSTER_REPLACED}\`\n`,
     )
   await discardInterruptedUploads(store, backupSets, created)
   const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
@@ -87,7 +87,7 @@ export async function concludeBackup(
   if (created.set?.restic && (await readRepositoryHealth(reachable, io)).damageFoundBy)
     throw new CommandError(
       'failed',
-      `backup ${created.name} was made, but may share damaged data of the restic repository`,
+      `backup ${created.name} was made, but may depend on damaged data in the restic repository`,
       MEND_REPOSITORY_HELP,
     )
   if ('directory' in spec.store && !created.set?.restic && !isAccepted(playbook.topology, ONLY_ON_CONTROLLER))
@@ -130,7 +130,7 @@ const LARGE_BACKUP_BYTES = 10e9
 /** If a backup is large and does not use restic, returns a line that suggests restic. Otherwise returns ''. */
 export function adviseRestic({ restic }: BackupSpec, backupSet: BackupSummary | undefined): string {
   if (restic || !backupSet || backupSet.bytes < LARGE_BACKUP_BYTES) return ''
-  return `note: each backup copies all data again, last ${formatBytes(backupSet.bytes)}. With \`backup.restic\`, it stores only what is new; see \`runbook explain backup.restic\`\n`
+  return `note: each backup copies all data again (${formatBytes(backupSet.bytes)} last time). With \`backup.restic\`, only new data is stored; see \`runbook explain backup.restic\`\n`
 }
 
 /**
@@ -158,7 +158,7 @@ async function assessNewBackups(
       // Only pruning needs to list the store, so credentials without that permission are enough for a backup.
       if (!(error instanceof StoreError) || spec.keep !== undefined) throw error
       io.err(
-        `warning[RB1124] the new backup was not compared with the last one: ${sanitizeOutput(error.message)}\n`,
+        `warning[RB1124] the new backup was not compared with the previous backup: ${sanitizeOutput(error.message)}\n`,
       )
       return []
     },
@@ -210,13 +210,13 @@ export function formatLossWarning(
 ): string {
   const [lossCode, subject, loss] = lacksAppData
     ? [DATA_LOST, 'data', 'the loss']
-    : [IMAGES_LOST, 'images', 'that they are gone']
+    : [IMAGES_LOST, 'images', 'their loss']
   const [code, way] = caveat
-    ? [caveat, 'get a whole backup']
+    ? [caveat, 'get a complete backup']
     : [lossCode, `bring the ${subject} back, or to accept ${loss}`]
   return (
-    `warning[${code}] backup ${backupName} is marked, because ${sanitizeOutput(reason)}\n` +
-    `  \`restore\` uses it only with --backup, and it replaces no older backup\n` +
+    `warning[${code}] backup ${backupName} is marked as suspect, because ${sanitizeOutput(reason)}\n` +
+    `  \`restore\` uses it only with --backup, and older backups are kept\n` +
     `  = help: \`runbook explain ${code}\` shows how to ${way}\n`
   )
 }
@@ -232,7 +232,7 @@ async function reportTagsAndJudgeIfMayPrune(
   const inventory = await readInventory(store, created)
   if (inventory === undefined) return !isMarked(created)
   if (inventory.tags === undefined) {
-    const consequence = inventory.isDenied ? '' : ', and replaces no older backup'
+    const consequence = inventory.isDenied ? '' : ', so older backups are kept'
     io.err(
       `warning[RB1124] backup ${created.name} has no list of tags${consequence}: ${inventory.unlisted}\n`,
     )
@@ -244,7 +244,7 @@ async function reportTagsAndJudgeIfMayPrune(
   io.err(`${[result, ...method].join('\n')}\n`)
   if (unchecked > 0)
     io.err(
-      `warning[RB1124] backup ${created.name} replaces no older backup, because ${formatTagShare(unchecked, inventory.tags.length)} could not be checked: ${sanitizeOutput(nameSomeTags(listUncheckedTags(inventory)))}\n`,
+      `warning[RB1124] backups older than ${created.name} are kept, because ${formatTagShare(unchecked, inventory.tags.length)} could not be checked: ${sanitizeOutput(nameSomeTags(listUncheckedTags(inventory)))}\n`,
     )
   return !isMarked(created) && unchecked === 0
 }

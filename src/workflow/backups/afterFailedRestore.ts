@@ -40,7 +40,7 @@ export async function noteBadSnapshots(
   io.err(
     best
       ? `The best backup without known damage is ${best.name}.\n`
-      : 'No other backup has that data. Name a copy of the repository.\n',
+      : 'No other backup has that data. Use a copy of the restic repository.\n',
   )
   const { volumes: volume, service, repository, path, to } = scope ?? {}
   return best && restore

@@ -90,7 +90,7 @@ export async function rememberTakeover(
   })
   if (failure !== undefined)
     io.err(
-      `warning[${CLUSTER_REPLACED}] not every store knows that the old cluster is replaced, so keep that from making backups: ${sanitizeOutput(failure)}\n`,
+      `warning[${CLUSTER_REPLACED}] stop the old cluster's backups, because its replacement could not be recorded in every backup store: ${sanitizeOutput(failure)}\n`,
     )
 }
 
@@ -133,7 +133,7 @@ export async function concludeCopy(
       throw new CommandError(
         'failed',
         `backup ${backupName} was not restored completely`,
-        'remove the cause, and make a new backup',
+        'fix the cause, and make a new backup',
       )
     await rememberIfWhole(backups, backupName, run, proofs, io)
   })

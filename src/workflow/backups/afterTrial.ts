@@ -50,8 +50,8 @@ export async function concludeTrial(
   if (failures.length > 0)
     throw new CommandError(
       'failed',
-      [`backup ${backupName} would not restore`, ...failures].join('\n  '),
-      `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
+      [`backup ${backupName} failed its test restore`, ...failures].join('\n  '),
+      `the live data is untouched. Fix the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
   // If the test restore worked but some data was missing, the command fails, but the backup is not flagged as having failed its
   // test. Otherwise `runbook restore` would prefer an older backup, which probably lacks the same data.
@@ -59,8 +59,8 @@ export async function concludeTrial(
   if (incomplete.length > 0)
     throw new CommandError(
       'failed',
-      `backup ${backupName} would not restore all of ${incomplete.map(([part]) => part).join(', ')}`,
-      `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${COPY_DIFFERS}`,
+      `the test restore of backup ${backupName} is incomplete for ${incomplete.map(([part]) => part).join(', ')}`,
+      `the live data is untouched. Fix the cause, and make a new backup\nnext: runbook explain ${COPY_DIFFERS}`,
     )
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
 }
@@ -76,7 +76,9 @@ export function describePassedRestoreTrials(results: ReadonlyMap<string, TrialRe
   const isFolded = plainCount > MAX_NAMED_PARTS
   const lines = (isFolded ? notable : passed).map(([part, result]) => describePass(part, result))
   if (isFolded)
-    lines.unshift(`${plainCount} data parts: test-restored; \`backup list --verbose\` lists them\n`)
+    lines.unshift(
+      `${plainCount} parts of the backup were test-restored; \`backup list --verbose\` lists them\n`,
+    )
   return lines.join('')
 }
 
@@ -127,7 +129,7 @@ export function describePartsWithoutRestoreTrial(
   { parts, data = [] }: BackupSet,
   tried: readonly string[],
 ): string {
-  const advice = 'a drill restores it: runbook new drill --scenario backup'
+  const advice = 'test it with a drill: runbook new drill --scenario backup'
   const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${advice}`))
   const triable = listServicesWithRestoreTrial(topology).map(nameServiceData)
   const ofData = data
@@ -135,7 +137,7 @@ export function describePartsWithoutRestoreTrial(
     .map(({ name, how }) => {
       if (!name.startsWith('service ') || (how === 'dump' && triable.includes(name))) return name
       const addTrial = how === 'dump' ? "give its 'data' a 'trial' command, or " : ''
-      return `${name}; ${addTrial}\`runbook new drill --scenario service-loss\` writes its drill`
+      return `${name}; ${addTrial}\`runbook new drill --scenario service-loss\` writes a drill to test it`
     })
   return [...ofData, ...ofCluster].map(text => `not test-restored: ${sanitizeOutput(text)}\n`).join('')
 }

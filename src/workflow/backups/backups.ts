@@ -106,14 +106,14 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   if (!hasSwarm && registry === undefined && !hasServiceData)
     throw new CommandError(
       'usage',
-      `${basename(file)} declares neither UCP nor a swarm nor a registry nor a service with 'data': there is nothing to back up`,
-      'a backup has only the data of these; `runbook explain services` shows how to declare a service of your own',
+      `${basename(file)} declares no UCP, swarm, registry or service with 'data', so there is nothing to back up`,
+      'runbook backs up nothing else; `runbook explain services` shows how to declare a service of your own',
     )
   if (!hasSwarm && registry?.mirrorOf !== undefined && !hasServiceData)
     throw new CommandError(
       'usage',
       `a registry mirror cannot be backed up: it only caches the images of ${registry.mirrorOf.url}`,
-      'back up that registry',
+      'back up the upstream registry instead',
     )
   if (backup !== undefined) return backup
   const imagesSetting = ['local', 'nfs', 'path'].includes(storage.kind) ? 'copy: true' : 'elsewhere: WHERE'
@@ -133,7 +133,7 @@ export function listProductsForBackup(
 ): readonly Product[] {
   const { playbook } = topology
   const hasBackupSection = playbook !== undefined
-  if (!hasBackupSection) throw new Error("a backup is planned for a playbook without 'backup'")
+  if (!hasBackupSection) throw new Error("a backup was planned, but the playbook has no 'backup' section")
   return productsForBackup(backupName, { playbook, killedBackupName }, hasRegistryLogin)
 }
 
@@ -160,7 +160,7 @@ export async function findBackupProblems(
 ): Promise<readonly FileProblem[]> {
   const { name, set: backupSet } = summary
   if (backupSet === undefined || summary.missing.length > 0)
-    return summary.missing.map(why => ({ file: 'set.json', text: `set ${name} is incomplete: ${why}` }))
+    return summary.missing.map(why => ({ file: 'set.json', text: `backup ${name} is incomplete: ${why}` }))
   const problems: FileProblem[] = []
   const { passphrase } = spec
   if (backupSet.ucp.encrypted && passphrase === undefined) {
@@ -181,7 +181,7 @@ export async function findBackupProblems(
     const result = await verifyArchive(store, { name: path, proof, known: record, ...secretOption })
     const listed = sums.get(file)
     if (result.wrong.length === 0 && listed !== result.sha256)
-      problems.push({ file, text: `${path} is not the file that SHA256SUMS names` })
+      problems.push({ file, text: `${path} does not match its checksum in SHA256SUMS` })
     problems.push(...result.wrong.map(text => ({ file, text, mayBeWhole: result.mayBeWhole })))
     // restic snapshots are not read here, so keep any damage that `runbook backup verify` has found in them earlier.
     const snapshotDamage = isPointerFile(file) ? getOwn(summary.damage, file) : undefined
@@ -256,7 +256,7 @@ export async function rememberCheck(
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     io.err(
-      `warning: the store could not record this verification of backup ${name}: ${sanitizeOutput(error.message)}\n`,
+      `warning: the backup store could not record this verification of backup ${name}: ${sanitizeOutput(error.message)}\n`,
     )
   }
   // Record the damage on the hosts too, since `status` may run without the S3 credentials.
@@ -353,7 +353,7 @@ export async function findNamedOrBestBackup(
   if (found) return found
   const help = topology.backup?.restic
     ? `${formatCommand({ verb: 'backup fetch', file })} fetches the backups from the restic repository`
-    : `${formatCommand({ verb: 'backup create', file })} makes one`
+    : `${formatCommand({ verb: 'backup create', file })} makes a backup`
   throw new CommandError('refused', 'the backup store contains no backup', help)
 }
 
@@ -363,7 +363,7 @@ function requireNoUnreadableNewerBackup(
 ): void {
   const { name = '', unreadable } = findUnreadableNewerBackup(backups, chosen) ?? {}
   if (!unreadable) return
-  const otherWay = chosen ? `. Or name the newest readable one with --backup ${chosen.name}` : ''
+  const otherWay = chosen ? `. Or name the newest readable backup with --backup ${chosen.name}` : ''
   throw new CommandError(
     'refused',
     sanitizeOutput(`backup ${name} may be the newest, but ${unreadable.reason}`),
@@ -387,7 +387,7 @@ export async function requireBackupInStore(
     return { unreadable: error.message }
   })
   if ('unreadable' in missing) {
-    const warning = `whether backup ${backupName} is still there cannot be told here: ${missing.unreadable}`
+    const warning = `cannot check from this machine whether backup ${backupName} still exists: ${missing.unreadable}`
     io.err(`${sanitizeOutput(warning)}\n`)
     return
   }
@@ -395,7 +395,7 @@ export async function requireBackupInStore(
   throw new CommandError(
     'refused',
     `the plan has irreversible steps, and backup ${backupName}, which the managers have on record, is incomplete in ${formatBackupLocation(store)}: ${missing.join('; ')}`,
-    `${formatCommand({ verb: 'backup create', file: playbook.file })}, then run this command again; or accept the finding that names this backup, with the reason why no backup is needed; nothing was changed`,
+    `${formatCommand({ verb: 'backup create', file: playbook.file })}, then run this command again; or accept the code shown for this backup, and give the reason why none is needed; nothing was changed`,
   )
 }
 
@@ -408,7 +408,7 @@ async function findMissingBackupParts(
   const { store, spec } = backups
   const names = await store.folders()
   if (names.length === 0 && 'directory' in spec.store)
-    return { unreadable: `${formatBackupLocation(spec.store)} contains no backup set` }
+    return { unreadable: `${formatBackupLocation(spec.store)} contains no backup` }
   if (!names.includes(backupName)) return ['it is not in the backup store']
   const { missing, damage } = await readBackupSummary(store, backupName)
   return [...missing, ...Object.values(damage)]

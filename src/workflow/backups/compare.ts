@@ -151,7 +151,9 @@ async function requireAllTagsAndSummarize(
   const comparison = compareInventories(tags, actual.tags)
   const { missing, unchecked, otherBroken } = comparison
   const describeBasis = (noun: string): string =>
-    backupSet && expected.tags ? `compared with ${noun} ${backupSet.set}` : "by the registry's own list"
+    backupSet && expected.tags
+      ? `compared with ${noun} ${backupSet.set}`
+      : "using the registry's own tag list"
   const { claim, method } = describeHowTagsWereVerified(
     restoredBackup !== undefined && !!findStorageArgs(topology),
   )
@@ -164,11 +166,11 @@ async function requireAllTagsAndSummarize(
   const knownLoss = await readRecordedImageLoss(topology, connection)
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
     if (unchecked.length > 0)
-      throw createUncheckedError(`${result}; no verdict on ${nameSomeTags(unchecked)}`)
+      throw createUncheckedError(`${result}; could not check ${nameSomeTags(unchecked)}`)
     const { other } = expected
     const onlyInOther = compareInventories(other?.tags ?? [], actual.tags).missing
     if (other?.isLater && onlyInOther.length > 0 && !acceptsLostImages(topology)) {
-      const symptom = `set ${other.name} was made after a loss, and ${formatTagShare(onlyInOther.length, other.tags.length)} of it cannot be pulled`
+      const symptom = `backup ${other.name} was made after a loss, and ${formatTagShare(onlyInOther.length, other.tags.length)} in it cannot be pulled`
       const loss = knownLoss.loss ?? buildDetectedImageLoss(topology, knownLoss, symptom, connection)
       await writeImageLossRecord(topology, knownLoss.facts, { loss }, connection, io)
       const restore = formatCommand({ verb: 'restore', file, flags: { backup: other.name } })
@@ -196,7 +198,7 @@ async function requireAllTagsAndSummarize(
     // This text appears in monitoring output, so keep its wording stable.
     const shortfall = hasOnlyOtherBrokenTags
       ? `${nameSomeTags(otherBroken)} cannot be pulled`
-      : `only ${share} (${describeBasis('set')})`
+      : `only ${share} (${describeBasis('backup')})`
     const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
     // `triedSet` names a backup that was restored but did not bring the images back. Set it only if the loss was known
     // beforehand, because otherwise the restore may not have loaded the images at all.
@@ -219,7 +221,9 @@ async function requireAllTagsAndSummarize(
 }
 
 function describeMovedTags({ moved }: Comparison): readonly string[] {
-  return moved.length === 0 ? [] : [`a different image than in the backup has the tag ${nameSomeTags(moved)}`]
+  return moved.length === 0
+    ? []
+    : [`the tag ${nameSomeTags(moved)} now points to a different image than in the backup`]
 }
 
 export function listLostTags({ missing, otherBroken }: Comparison): readonly string[] {
@@ -235,13 +239,13 @@ export function listLostTags({ missing, otherBroken }: Comparison): readonly str
 }
 
 function adviseOnLostTags(backupSet: BackupSet | undefined, wasRestored: boolean, file: string): string {
-  const generalAdvice = 'Tags that were deleted on purpose count as missing too; push the others again'
+  const generalAdvice = 'Push the missing tags again, except any that were deleted on purpose'
   const { images } = backupSet ?? {}
   if (!backupSet || !images) return generalAdvice
   if (images.kind === 'elsewhere')
-    return `backup ${backupSet.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
+    return `backup ${backupSet.set} has no copy of the images, but records where they are: ${images.where}. Copy them from there into the storage`
   if (wasRestored)
-    return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${generalAdvice}`
+    return `\`${formatCommand({ verb: 'status', file })}\` shows whether a restore can bring back more images. ${generalAdvice}`
   return `\`${formatCommand({ verb: 'restore', file, flags: { backup: backupSet.set } })}\` may bring them back. ${generalAdvice}`
 }
 
@@ -275,7 +279,7 @@ async function readBackupToCompareWith(
     // A recovery works without the backup store and its decryption key, so just warn if either is unavailable.
     if (!(error instanceof StoreError || error instanceof CommandError)) throw error
     io.err(
-      `the inventory of the backup cannot be read here, so tags that are gone go unnoticed: ${sanitizeOutput(error.message)}\n`,
+      `the backup's tag list cannot be read here, so missing tags cannot be detected: ${sanitizeOutput(error.message)}\n`,
     )
     return {}
   }
@@ -294,5 +298,5 @@ export async function pullAllTagsWithRetries(
       refusal = inventory ?? refusal
     }
   }
-  return refusal ?? { unlisted: 'no host of the registry answers', isDenied: false }
+  return refusal ?? { unlisted: 'no registry host answers', isDenied: false }
 }

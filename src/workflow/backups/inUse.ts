@@ -84,7 +84,7 @@ export function createBackupHold(io: Io) {
       } catch (error) {
         if (!(error instanceof StoreError)) throw error
         const reason = sanitizeOutput(error.message)
-        io.err(`note: backup.keep may delete backup ${backupName} while it is restored: ${reason}\n`)
+        io.err(`note: backup.keep may delete backup ${backupName} while it is being restored: ${reason}\n`)
       }
     },
     async noteRunOn(store: Store, topology: Topology): Promise<void> {

@@ -41,7 +41,7 @@ export async function noteIncompleteVolumes(
   if (incomplete.length === 0 || isAccepted(playbook.topology, COPY_DIFFERS)) return undefined
   return new CommandError(
     'failed',
-    `the restore has ended and the services run, but ${incomplete.join(', ')} lacks data, a grant or a login`,
-    `the run's output.log names each difference. Restore another backup, or add what is missing and accept ${COPY_DIFFERS}\nnext: runbook explain ${COPY_DIFFERS}`,
+    `the restore has ended and the services run, but ${incomplete.join(', ')} is missing data, a database grant or a login`,
+    `the run's output.log names each difference. Restore another backup, or add the missing items and accept ${COPY_DIFFERS}\nnext: runbook explain ${COPY_DIFFERS}`,
   )
 }

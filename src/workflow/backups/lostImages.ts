@@ -180,7 +180,7 @@ function collectSignsOfImageLoss(topology: Topology, facts: Facts, knownLoss: Im
   }
 }
 
-const NO_BACKUP_HELP = `check first that the right storage is mounted. No backup can bring the missing images back: push again what you still have, then accept ${IMAGES_LOST} in the playbook and apply it`
+const NO_BACKUP_HELP = `check first that the right storage is mounted. No backup can bring the missing images back: push the images that you still have, then accept ${IMAGES_LOST} in the playbook and apply it`
 
 interface RestoreOption {
   readonly help: string
@@ -197,9 +197,9 @@ function reportLoss(message: string, { help, wayBack }: RestoreOption): DataLoss
 }
 
 function reportThatImageLossIsOver(loss: ImageLoss, backup: BackupSummary | undefined): DataLossReport {
-  const tags = backup ? `every tag of set ${backup.name}` : 'every tag'
+  const tags = backup ? `every tag of backup ${backup.name}` : 'every tag'
   const message = `${tags} can be pulled again after this loss: ${describeImageLoss(loss)}`
-  const howToDismiss = `the next backup ends the note of this loss, and so does accepting ${IMAGES_LOST}`
+  const howToDismiss = `to clear this message, make a backup or accept ${IMAGES_LOST}`
   const finding = createFinding('RB1122', [], message, howToDismiss)
   return { finding: { ...finding, severity: 'note' }, data: { is: 'intact' } }
 }
@@ -212,7 +212,7 @@ function describeEmptiedRegistry(
   const accepts: BackupTest = backup => isUsable(backup) && hasSoundInventory(backup)
   const { name = '', assessment } = chooseRestore(topology, backupSets, { accepts })?.source ?? {}
   if (!assessment?.tags) return undefined
-  return `the registry has no images, but had ${formatCount(assessment.tags)} tags when set ${name} was made: its storage was emptied`
+  return `the registry has no images, but had ${formatCount(assessment.tags)} tags when backup ${name} was made: its storage was emptied`
 }
 
 function describeMissingTags(
@@ -221,7 +221,7 @@ function describeMissingTags(
 ): string | undefined {
   if (!comparison?.missing.length || !backupSet) return undefined
   const { missing, expected } = comparison
-  return `${formatTagShare(missing.length, expected)} of set ${backupSet.name} cannot be pulled: ${nameSomeTags(missing)}`
+  return `${formatTagShare(missing.length, expected)} of backup ${backupSet.name} cannot be pulled: ${nameSomeTags(missing)}`
 }
 
 /** Returns undefined if the registry does not list its tags. */
@@ -303,10 +303,10 @@ function chooseRestoreOption(
 ): RestoreOption {
   if (images?.kind === 'elsewhere')
     return adviseManualRepair(
-      `set ${backupName} has no copy of the images. It says where they are kept: ${images.where}`,
+      `backup ${backupName} has no copy of the images, but records where they are: ${images.where}`,
     )
   if (images && !isSetName(backupName))
-    return adviseManualRepair(`set '${backupName}' has the images: ${RENAME_HELP}`)
+    return adviseManualRepair(`backup '${backupName}' has the images: ${RENAME_HELP}`)
   // Restoring a storage snapshot replaces the whole storage. If DTR is running, or if the registry still has images, the user has
   // to do that by hand.
   if (images?.kind === 'snapshot' && (topology.dtr || !isEmpty)) {
@@ -315,10 +315,10 @@ function chooseRestoreOption(
       ? `To restore it, run on ${declared.host}: ${substituteBackupName(declared.restore, backupName).join(' ')}`
       : 'The playbook has no command to restore it'
     return adviseManualRepair(
-      `snapshot ${backupName} has the images, but not those that were pushed since. ${how}`,
+      `snapshot ${backupName} has the images, except any that were pushed after it. ${how}`,
     )
   }
   if (!images) return adviseManualRepair(NO_BACKUP_HELP)
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: backupName } })
-  return { help: `set ${backupName} has the images: run \`${restore}\``, wayBack: { set: backupName } }
+  return { help: `backup ${backupName} has the images: run \`${restore}\``, wayBack: { set: backupName } }
 }

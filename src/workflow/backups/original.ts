@@ -55,7 +55,7 @@ export function withOriginal(
   if ('host' in store)
     throw new CommandError(
       'refused',
-      `${name} keeps its backups on its host ${store.host}, and none of its hosts is contacted for a copy`,
+      `${name} keeps its backups on its host ${store.host}, but a copy of a cluster never connects to the original's hosts`,
       `mount ${store.path} on this machine, and name it as 'backup.to.directory' in a copy of ${playbook.file}`,
     )
   const backup = {
@@ -117,8 +117,8 @@ export function toSourceOfCopy(source: RestoreSource, copy: ValidPlaybook): Rest
   if (!mayRestore(copy.topology, source.set))
     throw new CommandError(
       'refused',
-      `backup ${name} is not one of ${originalName}`,
-      'make a backup of it, or name one with --backup',
+      `backup ${name} is not a backup of ${originalName}`,
+      'back up that cluster, or choose one of its backups with --backup',
     )
   const { store, restic, passphrase, spool } = requireBackupSpec(copy)
   return {

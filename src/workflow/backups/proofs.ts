@@ -129,16 +129,17 @@ async function proveImages(topology: Topology, backupSet: BackupSet, store: Stor
   if (lacksImages(topology, backupSet))
     return {
       ok: null,
-      detail: `the backup has none, and the 'storage' of ${topology.name} names no copy of them`,
+      detail: `the backup has no images, and the 'storage' of ${topology.name} names no copy of them`,
     }
   const expected = (await readInventory(store, { name: backupSet.set, set: backupSet }))?.tags
   const pulled = await pullAllTagsWithRetries(accesses, connection)
-  if (!pulled.tags) return { ok: false, detail: `the tags are not listed: ${pulled.unlisted}` }
+  if (!pulled.tags) return { ok: false, detail: `the tags could not be listed: ${pulled.unlisted}` }
   const comparison = compareInventories(expected ?? pulled.tags, pulled.tags)
   const { missing, unchecked, expected: total } = comparison
   const share = `${formatTagShare(total - missing.length - unchecked.length, total)} can be pulled`
   if (missing.length > 0) return { ok: false, detail: [share, ...listLostTags(comparison)].join('; ') }
-  if (unchecked.length > 0) return { ok: null, detail: `${share}; no verdict on ${nameSomeTags(unchecked)}` }
+  if (unchecked.length > 0)
+    return { ok: null, detail: `${share}; could not check ${nameSomeTags(unchecked)}` }
   return expected
     ? { ok: true, detail: share }
     : { ok: null, detail: `${share}, but the backup has no list of its tags` }

@@ -90,7 +90,7 @@ export async function pruneOlderBackups(
 async function withoutBackupsInUse(store: Store, newestFirst: readonly BackupSummary[], io: Io) {
   for (const [index, { name }] of [...newestFirst.entries()].toReversed()) {
     if (!(await isBackupInUse(store, name, io))) continue
-    io.err(`backup ${name} stays until a later backup, because a restore or a drill is using it\n`)
+    io.err(`backup ${name} is not deleted this time, because a restore or a drill is using it\n`)
     return newestFirst.slice(index + 1)
   }
   return newestFirst

@@ -22,7 +22,7 @@ export async function rememberTrials(
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     io.err(
-      `warning: the store could not record this test restore of backup ${backupName}: ${sanitizeOutput(error.message)}\n`,
+      `warning: the backup store could not record this test restore of backup ${backupName}: ${sanitizeOutput(error.message)}\n`,
     )
   }
   await recordRestoreTrialsOnHosts(playbook, backupName, trials, io)

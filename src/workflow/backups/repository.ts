@@ -77,5 +77,7 @@ export async function checkRestoredRepository(
   if (failed.length > 0) throw new CommandError('failed', `${result}, but not ${nameSomeTags(failed)}`, help)
   if (expected.length === 0)
     throw new CommandError('failed', `the registry lists no tag of ${repository}`, help)
-  return moved.length > 0 ? `${result}; ${nameSomeTags(moved)} kept the image that was pushed since` : result
+  return moved.length > 0
+    ? `${result}; ${nameSomeTags(moved)} kept the image pushed after the backup`
+    : result
 }

@@ -41,7 +41,7 @@ export function describeBadSnapshot(
   file: string,
   is: BadSnapshot['is'],
 ): string {
-  const problem = is === 'missing' ? 'is not in the restic repository' : 'cannot be read whole'
+  const problem = is === 'missing' ? 'is not in the restic repository' : 'cannot be read completely'
   return `snapshot ${snapshots[file]?.id.slice(0, 8)} of ${name}/${file} ${problem}`
 }
 
@@ -71,7 +71,7 @@ async function checkRepository(
   const doubt = (text: string) => [{ file: 'set.json', text, mayBeWhole: true }]
   if (!restic)
     return {
-      problems: doubt("the set has data in a restic repository, and the playbook has no 'backup.restic'"),
+      problems: doubt("the backup has data in a restic repository, but the playbook has no 'backup.restic'"),
     }
   const ofOthers = others.flatMap(other => ['--', ...listReferences(other)])
   const command = buildResticCommand(restic, 'check', [
@@ -184,7 +184,7 @@ export async function forgetSnapshots(
   if (damage) io.err(`the restic repository was not pruned: ${messages}\n`)
   if (!hasFailed || damage) return
   io.err(
-    `warning: the new backup is complete, but the restic repository was not pruned: ${messages}\n  = help: the next pruning makes up for it. If this login may not delete, write 'prune: false' under backup.restic\n`,
+    `warning: the new backup is complete, but the restic repository was not pruned: ${messages}\n  = help: the next prune will catch up. If this login is not allowed to delete, write 'prune: false' under backup.restic\n`,
   )
 }
 
@@ -205,7 +205,7 @@ function runRestic(
   return withConnectionToHosts(playbook, command, io, async connection => {
     const host =
       (await findHostWithRestic(sources, connection)) ?? (await findHostWithRestic(hosts, connection))
-    if (host === undefined) return fail(`no host that answers has restic ${MIN_VERSION} or later`)
+    if (host === undefined) return fail(`no reachable host has restic ${MIN_VERSION} or later`)
     const output = new PassThrough()
     const [printed, ending] = await Promise.all([
       readText(output),

@@ -62,7 +62,7 @@ export async function verifyBackupForRestore(
     throw new CommandError(
       'refused',
       `only a backup of a replaced cluster has the data (${CLUSTER_REPLACED}): ${describeReplacedBackups([summary])}`,
-      `to restore it all the same, name it with --backup ${summary.name}`,
+      `to restore it anyway, name it with --backup ${summary.name}`,
     )
   await options.hold?.take(opened.store, summary.name)
   const { set: backupSet, assessment } = summary
@@ -73,7 +73,7 @@ export async function verifyBackupForRestore(
     : []
   if (isChecked) await remember?.(summary, allProblems)
   if (assessment?.marked !== undefined)
-    log?.(`backup ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
+    log?.(`backup ${summary.name} is marked as suspect, because ${sanitizeOutput(assessment.marked)}`)
   const failedTrial = explainFailedRestoreTrial(summary, wanted?.parts)
   if (failedTrial !== undefined) log?.(`warning: in backup ${summary.name}, ${sanitizeOutput(failedTrial)}`)
   const backupSets = await listBackupsIfPossible(opened)
@@ -96,7 +96,7 @@ export async function verifyBackupForRestore(
   const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
   throw new CommandError(
     'refused',
-    `backup ${summary.name} is refused, and nothing was changed\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
+    `backup ${summary.name} cannot be restored; nothing was changed\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
     `${formatCommand({ verb: 'backup list', file: playbook.file })} lists the other backups; choose ${choice}`,
   )
 }

@@ -77,7 +77,7 @@ export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promis
   const failure = await tryToSaveSets(backups, io)
   if (failure !== undefined)
     io.err(
-      `warning[${REPOSITORY_UNHEALTHY}] the set's own files are not in the restic repository: ${sanitizeOutput(failure)}\n`,
+      `warning[${REPOSITORY_UNHEALTHY}] the backup's own files are not in the restic repository: ${sanitizeOutput(failure)}\n`,
     )
   return updateRepositoryHealth(backups.playbook, () => ({ lacksSetFiles: failure !== undefined }), io)
 }
@@ -187,13 +187,13 @@ export async function fetchSet(
   ])
   if (hasFailed && !showsDamage(messages))
     throw new StoreError(
-      `set ${name} was not fetched: ${messages}`,
-      'remove the cause, and repeat this command',
+      `backup ${name} could not be fetched: ${messages}`,
+      'fix the cause, and repeat this command',
     )
   if (hasFailed || checksums === undefined) {
-    const problem = `the files of set ${name} cannot be read whole from the restic repository`
+    const problem = `the files of backup ${name} cannot be read completely from the restic repository`
     await writeDamage(store, name, { 'set.json': problem })
-    throw new DamagedFileError(problem, 'name another copy of the repository')
+    throw new DamagedFileError(problem, 'use another copy of the restic repository')
   }
   if ('set.json' in (await readDamage(store, name))) await writeDamage(store, name, {})
   await store.put(`${name}/${CHECKSUM_FILE}`, streamText(checksums))

@@ -10,8 +10,8 @@ import { formatUtcTime } from '../../views/layout.ts'
 import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
 
 export function describeReplacedBackups([newest, ...older]: readonly ListedBackup[]): string {
-  const sets = `set ${sanitizeOutput(newest?.name ?? '')}${older.length > 0 ? ` and ${older.length} more were` : ' was'}`
-  return `${sets} made by a cluster that a restore had replaced on ${formatUtcTime(newest?.replacedAt ?? '')}. Such a set lacks the successor's data, and is restored only by name`
+  const sets = `backup ${sanitizeOutput(newest?.name ?? '')}${older.length > 0 ? ` and ${older.length} more were` : ' was'}`
+  return `${sets} made by a cluster that a restore had replaced on ${formatUtcTime(newest?.replacedAt ?? '')}. Such a backup does not have the new cluster's data, and is restored only if you name it`
 }
 
 /**

@@ -102,8 +102,8 @@ function createArchiveFinder(
       if (!saved)
         throw new CommandError(
           'refused',
-          `${join(folder, file)} is damaged, or no archive of images`,
-          'delete it and run this again; what is missing is then pulled',
+          `${join(folder, file)} is damaged, or is not an image archive`,
+          'delete it and run this again; the missing images are then pulled',
         )
       imagesByFile.set(file, saved)
       if (findInstallerImage(release, saved) !== undefined)

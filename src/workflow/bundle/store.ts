@@ -46,8 +46,8 @@ export async function fetchMissingBundleFiles(
       if (actualDigest !== sha256)
         throw new CommandError(
           'refused',
-          `${name} in ${location} is damaged, or another one: its sha256 is ${actualDigest.slice(0, 12)}, and ${sha256.slice(0, 12)} is listed`,
-          `run \`runbook bundle\` again where there is internet, and bring its ${BUNDLE_LIST} here; nothing was changed`,
+          `${name} in ${location} is damaged or was replaced: its sha256 is ${actualDigest.slice(0, 12)}, but should be ${sha256.slice(0, 12)}`,
+          `run \`runbook bundle\` again on a machine with internet access, and copy its ${BUNDLE_LIST} here; nothing was changed`,
         )
       renameSync(tempPath, path)
     } finally {

@@ -29,13 +29,13 @@ export async function verifyBundleFiles(
     if (sha256 === undefined) damaged.push(`${entry.file} cannot be read`)
     else if (sha256 !== entry.sha256)
       damaged.push(
-        `${entry.file} is damaged: its sha256 is ${sha256.slice(0, 12)}, and ${entry.sha256.slice(0, 12)} is listed`,
+        `${entry.file} is damaged: its sha256 is ${sha256.slice(0, 12)}, but should be ${entry.sha256.slice(0, 12)}`,
       )
   }
   if (damaged.length === 0) return
   throw new CommandError(
     'refused',
     damaged.join('; '),
-    `copy it anew, or make it anew with \`${formatCommand({ verb: 'bundle', file })}\` where there is internet; nothing was changed`,
+    `copy the bundle again, or rebuild it with \`${formatCommand({ verb: 'bundle', file })}\` on a machine with internet access; nothing was changed`,
   )
 }

@@ -112,16 +112,18 @@ function formatClientReport({ topology, dtr }: DtrTopology, report: ClientReport
       ]),
     ),
     ...table(
-      `Connections in the balancers' logs of the last ${since}`,
+      `Connections in the load balancers' logs of the last ${since}`,
       ['address', 'connections'],
       Object.entries(connections).map(([address, count]) => [withHostName(address), String(count)]),
     ),
     ...table(
-      `Workloads that name ${new URL(dtr.externalUrl).host}`,
+      `Workloads with images from ${new URL(dtr.externalUrl).host}`,
       ['workload', 'image'],
       workloads.map(workload => [describeWorkload(workload), workload.image.replace(/@.*/, '')]),
     ),
-    ...(unread.length === 0 ? [] : ['Not read, so the lists above may lack clients:']),
+    ...(unread.length === 0
+      ? []
+      : ['The lists above may be incomplete, because these sources could not be read:']),
     ...unread.map(reason => `  ${reason}`),
   ])
 }
@@ -169,6 +171,6 @@ function writeClientPlaybook(
  Kubernetes objects need an image pull secret for ${host}. Change your stack files and manifests, too.`
   writeOutputFile(out, document.toString({ lineWidth: 0 }), io)
   io.err(
-    `${out}: ${pluralize(steps.length, 'step')}; read its first lines\nnext: ${formatCommand({ verb: 'plan', file: out })}\n`,
+    `${out}: ${pluralize(steps.length, 'step')}; read the comment at the top of the file\nnext: ${formatCommand({ verb: 'plan', file: out })}\n`,
   )
 }

@@ -114,7 +114,7 @@ async function runPassWithProgress(
   const activity = options.look ? 'comparing' : 'copying'
   const stream = io.terminal?.stream
   let lastPrintMs = io.clock.now()
-  if (!options.look) noteChange('images were being copied; those that have arrived are kept')
+  if (!options.look) noteChange('images were being copied; the finished copies are kept')
   using interrupt = handleInterrupts(() => undefined, reportAndExitNow)
   const onState = (state: CopyProgress): void => {
     const nowMs = io.clock.now()

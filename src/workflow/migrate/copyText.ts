@@ -23,7 +23,9 @@ export function formatRegistryComparison(result: CopyResult, names: RegistryName
   return formatLines([
     `${names.from} has ${pluralize(images, 'image')} in ${pluralize(repositories, 'repository', 'repositories')}: ${identicalCount} in ${names.into} already, ${copied} missing there or different`,
     ...(unasked > 0
-      ? [`--quick: for ${unasked} of them the ledger was believed, and ${names.into} was not asked`]
+      ? [
+          `--quick: ${unasked} of them were taken from the record of earlier copies, without checking ${names.into}`,
+        ]
       : []),
     ...formatTitledList('cannot be compared or copied', groupByReason(failed).map(formatImageFailure)),
     ...formatRemarks(result, names),
@@ -48,15 +50,15 @@ function formatRemarks(result: CopyResult, { from, into }: RegistryNames): reado
     ...formatTitledList(`${into} has newer images under these tags, so the tags were left as they are`, kept),
     ...formatTitledList(DROPPED_HEADING, dropped),
     ...formatTitledList(
-      'these tags differ, and their last push is unknown',
+      'these tags differ, and it is unknown which side is newer',
       conflicts.map(formatImageFailure),
     ),
     ...formatTitledList(
-      `these stay behind in ${from}, and stop a cutover unless --except names them`,
+      `these images stay in ${from}, and block a cutover unless --except names them`,
       stranded.map(formatImageFailure),
     ),
     ...formatTitledList(
-      'these incomplete images without a tag stay behind',
+      'these untagged images are incomplete, and are not copied',
       listIncompleteExtras(result).map(formatImageFailure),
     ),
     ...formatTitledList('warnings', warnings),
@@ -65,7 +67,7 @@ function formatRemarks(result: CopyResult, { from, into }: RegistryNames): reado
 }
 
 function formatBrokenImages(broken: readonly SkippedImage[], from: string): readonly string[] {
-  return formatTitledList(`nobody can pull these from ${from} either`, broken.map(formatImageFailure))
+  return formatTitledList(`these images cannot be pulled from ${from} either`, broken.map(formatImageFailure))
 }
 
 const formatImageFailure = ({ image, why }: SkippedImage): string => `${image}: ${why}`

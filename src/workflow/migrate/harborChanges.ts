@@ -373,5 +373,5 @@ function planMembership(
 
 function explainWhatRoleWouldOpen(unlisted: readonly string[]): string {
   const named = joinFirstNames(unlisted, MAX_NAMED_REPOSITORIES)
-  return `that would also open ${named}, which the file lacks. To allow it, list them under 'repositories'`
+  return `that would also grant access to ${named}, not listed in the settings file. To allow it, list them under 'repositories'`
 }

@@ -79,19 +79,20 @@ export function describeUnmigratedData(
       .filter(({ what }) => what === kind)
       .map(({ repository, names }) => `  ${repository}: ${names.join(', ')}`)
   return formatLines([
-    'what does not come along:',
+    'not migrated:',
     ...kinds.flatMap(what => formatTitledList(`  ${what}`, describeEntriesOfKind(what))),
-    ...untold.map(({ what, code }) => `  ${what}: DTR did not list them (${code}); look there`),
+    ...untold.map(({ what, code }) => `  ${what}: DTR did not list them (${code}); check in DTR`),
     `  accounts and their rights: ${describeFateOfAccounts(openRegistry)}`,
     '  access tokens, scan results, and the history of events',
     used === undefined
-      ? '  images without a tag that DTR does not list: the manager did not say which ones its services use'
-      : `  images without a tag that DTR does not list, but for ${used.length} that services of the swarm use`,
+      ? "  untagged images that DTR does not list: the manager did not report which of them the swarm's services use"
+      : `  untagged images that DTR does not list, except ${used.length} that the swarm's services use`,
   ])
 }
 
 function describeFateOfAccounts(openRegistry: RegistrySpec | undefined): string {
-  if (!openRegistry) return 'for Harbor, `migrate settings export` converts these, webhooks and pruning'
+  if (!openRegistry)
+    return 'for Harbor, `migrate settings export` converts accounts, rights, webhooks and pruning policies'
   const users = Object.keys({ ...openRegistry.users })
   if (users.length === 0) return 'anybody may pull and push'
   return `each of ${users.join(', ')} may pull and push everything`

@@ -125,7 +125,7 @@ function parseSecretFlag(flag: string, text: string, cwd: string): { readonly se
 /** Returns only the certificates in a file, so that a private key in the same file never ends up in a plan. */
 export function readCaCertificatesFromPemFile(file: string, cwd: string): string {
   const text = readText(resolve(cwd, file))
-  const help = "give the certificate of the registry's authority in PEM form"
+  const help = "give the certificate of the registry's CA in PEM format"
   if (typeof text !== 'string') throw new CommandError('usage', `--ca: ${text.message}`, help)
   const certificates = text
     .replaceAll('\r', '')

@@ -83,8 +83,8 @@ function requireSeparateBalancers(source: ValidPlaybook, target: ValidPlaybook):
   if (shared === undefined) return
   throw new CommandError(
     'usage',
-    `both playbooks configure the balancer on ${shared}: applying one would disconnect the clients of the other`,
-    `remove 'loadBalancer' from ${target.file}, or give it separate balancers; the balancer of ${source.file} redirects the clients`,
+    `both playbooks configure the load balancer on ${shared}: applying one would disconnect the clients of the other`,
+    `remove 'loadBalancer' from ${target.file}, or give it separate load balancers; the load balancer of ${source.file} redirects the clients`,
   )
 }
 

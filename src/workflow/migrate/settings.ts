@@ -63,7 +63,7 @@ export function importSettings(
         throw new CommandError(
           'usage',
           `${host} is not Harbor: it does not answer /api/v2.0/ping`,
-          "create the settings of the file with that registry's own tools",
+          "recreate the file's settings with that registry's own tools",
         )
       if (harbor.token !== undefined) await requireHarborApiLogin(request)
       const planned = await planHarborChanges(request, projects)
@@ -101,7 +101,7 @@ export function importSettings(
 function explainRefusal(error: RegistryError, help: string | undefined): string {
   if (hasStatus(error, 400, 404, 500) && help !== undefined) return `; ${help}`
   if (hasStatus(error, 400, 500) && error.message.includes('/registries'))
-    return "; Harbor has to reach the mirror's registry and trust its certificate. If this version of Harbor ignores 'ca', add that authority to its trust store"
+    return "; Harbor has to reach the mirror's registry and trust its certificate. If this version of Harbor ignores 'ca', add that CA to its trust store"
   return ''
 }
 

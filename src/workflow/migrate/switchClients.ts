@@ -60,7 +60,7 @@ export async function switchClients(
 function warnOfUnreadServiceImages({ refs, facts }: Observation): string {
   const queries = refs.filter(({ fact }) => fact === serviceImagesFact.name)
   if (queries.every(query => facts.get(factKey(query)) !== undefined)) return ''
-  return 'warning: the manager did not say which images its services use, so those without a tag may not come along\n'
+  return "warning: the manager did not report which images the swarm's services use, so untagged images may not be copied\n"
 }
 
 function describeRemainingWork(
@@ -76,7 +76,7 @@ function describeRemainingWork(
     if (args.way === 'back')
       return `take 'loadBalancer.dtr.servedBy' out of ${dtrPlaybook.file}, if it is there\n`
     const members = Object.entries(servers).map(([name, address]) => `        ${name}: ${address}\n`)
-    return `write this into ${dtrPlaybook.file}, or apply refuses to lead the clients back (RB1061):\n  loadBalancer:\n    dtr:\n      servedBy:\n${members.join('')}`
+    return `write this into ${dtrPlaybook.file}, or the next apply is refused, because it would send the clients back to DTR (RB1061):\n  loadBalancer:\n    dtr:\n      servedBy:\n${members.join('')}`
   }
   if (args.way === 'back')
     return 'if a client still pushes to the other registry, the same command fetches its images\n'
@@ -125,7 +125,7 @@ function requireCertificateForDtrName(
   if (spec.certificates === undefined)
     throw new CommandError(
       'refused',
-      `the clients of ${name} speak TLS, and the open-source registry has no certificate`,
+      `the clients of ${name} use TLS, but the open-source registry has no certificate`,
       `give it 'certificates' in ${to} for ${name}, and apply that`,
     )
   const { loadBalancer: _, ...alone } = registryTopology

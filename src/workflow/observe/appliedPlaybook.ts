@@ -280,19 +280,19 @@ export async function readPlaybookWithoutUnappliedEdits(
 
 function noteEditsLeftOut(keys: readonly string[]): readonly Finding[] {
   if (keys.length === 0) return []
-  const message = `this plan follows what runs, and leaves out the edit of ${keys.join(', ')}`
-  return [createFinding('RB1280', [], message, 'only `runbook apply` carries an edit out')]
+  const message = `this plan uses the last applied playbook, and ignores your edit of ${keys.join(', ')}`
+  return [createFinding('RB1280', [], message, 'only `runbook apply` applies edits to the playbook')]
 }
 
 function warnOfOutdatedRecord(run: string, contradiction: string): Finding {
-  const message = `this plan follows the playbook, since the record of what was applied ${run} is out of date: ${contradiction}`
-  const help = 'the next whole `runbook apply` renews the record'
+  const message = `this plan uses the current playbook, since the playbook applied ${run} is out of date: ${contradiction}`
+  const help = "the next full `runbook apply` updates the hosts' copy of the playbook"
   return createFinding('RB1284', [], sanitizeOutput(message), help)
 }
 
 function warnThatRepairAppliesPlaybookEdits(editedKeys: readonly string[]): readonly Finding[] {
   if (editedKeys.length === 0) return []
-  const message = `a repaired host gets ${editedKeys.join(', ')} from the playbook, with an edit that the other hosts lack`
-  const adviceToRevertEdit = 'to repair without that edit, take it back first'
+  const message = `a repaired host gets ${editedKeys.join(', ')} from the playbook, including an edit that the other hosts do not have yet`
+  const adviceToRevertEdit = 'to repair without that edit, revert it first'
   return [createFinding('RB1284', [], message, adviceToRevertEdit)]
 }

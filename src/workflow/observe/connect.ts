@@ -61,7 +61,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
   const connect: Connect = host => {
     if (!without.includes(host.name)) return connectNotingChanges(connectToHost, host)
     const help = 'when the host is back, run the command again without --without'
-    return Promise.reject(new Unreachable(host.name, 'lost', `${host.name} is left out`, help))
+    return Promise.reject(new Unreachable(host.name, 'lost', `${host.name} is excluded from this run`, help))
   }
   const reportBadFile = createBadFileReporter(io)
   return {
@@ -111,7 +111,7 @@ function createBadFileReporter(io: Io): ReportBadFile {
   return (file, problem) => {
     if (reported.has(file)) return
     reported.add(file)
-    const warning = `${file} ${problem}, so runbook could not tell what it says. Mend or remove it`
+    const warning = `${file} ${problem}, so runbook cannot use it. Repair or remove the file`
     io.err(`warning: ${escapeToOneLine(warning)}\n`)
   }
 }

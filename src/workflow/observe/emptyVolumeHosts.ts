@@ -54,9 +54,9 @@ function warnOfUnlocatedVolumes(
   const unlocated = listTrackedVolumes(topology).filter(
     volume => isBackedUp(volume.decision) && listHostsWithData(topology, facts, volume).length === 0,
   )
-  const help = `recover with --give-up ${[...without, ...wiped].join(',')}; \`runbook status FILE\` then says what to restore`
+  const help = `recover with --give-up ${[...without, ...wiped].join(',')}; \`runbook status FILE\` then shows what to restore`
   return unlocated.map(volume => {
-    const message = `no node shows volume ${volume.name}. If it lay on ${wiped.join(' or ')}, its service starts empty when that host joins`
+    const message = `volume ${volume.name} was not found on any node. If it was on ${wiped.join(' or ')}, its service starts empty when that host joins`
     return { ...createFinding(DATA_LOST, getVolumePlaybookPath(volume), message, help), severity: 'warning' }
   })
 }

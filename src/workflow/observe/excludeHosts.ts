@@ -62,7 +62,9 @@ export function excludeHosts<
   const leavesOut = `${flags} ${flags.includes(' ') ? 'leave' : 'leaves'} out`
   const help =
     observed.excludedHostsHelp ??
-    (isBySelection ? `run it without ${flags}` : 'run it again without --without when they are back')
+    (isBySelection
+      ? `run it without ${flags}`
+      : 'when the hosts are back, run the command again without --without')
   const reasons = dropped.map(({ step, why }) => `${step} (${why})`)
   const droppedText = isBySelection
     ? dropped.map(({ step }) => step).join(', ')
@@ -90,11 +92,11 @@ export function excludeHosts<
   })
   const needsSummary = missingHosts.length + dropped.length > 0 && !observed.findings.some(findRefusedStep)
   const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => {
-    const message = `${only === undefined ? `without ${excluded.join(', ')}` : 'with the chosen hosts alone'} at most ${up} of ${voters} voters of ${quorum} can be up, and ${step} would change it`
+    const message = `${only === undefined ? `without ${excluded.join(', ')}` : 'with only the selected hosts'} at most ${up} of ${voters} members of ${quorum} can be up, and ${step} would change its membership`
     const help =
       only === undefined
-        ? 'bring back enough of them, or declare those gone for good under `absent:`'
-        : `run it without ${flags}, or choose steps of your own alone`
+        ? 'bring back enough hosts, or list the permanently lost hosts under `absent:`'
+        : `run it without ${flags}, or select only custom steps`
     return createFinding('RB0861', [], message, help)
   })
   return {
@@ -111,7 +113,7 @@ function describeMissingHosts(hosts: readonly HostName[], givenUp: readonly Host
   if (givenUp.length === 0) return `${subject(hosts)} skipped, not removed`
   const others = hosts.filter(host => !givenUp.includes(host))
   const ofOthers = others.length > 0 ? `; ${subject(others)} skipped` : ''
-  return `${subject(givenUp)} given up, and removed from the cluster${ofOthers}`
+  return `${subject(givenUp)} declared lost, and removed from the cluster${ofOthers}`
 }
 
 const FLAG_BY_TERM_PREFIX = {

@@ -35,8 +35,8 @@ export async function warnOfVolumesOnRemovedNodes(
   const warnings = listVolumesOnHosts(topology, answers, hosts).map(({ volume, host }): Finding => {
     const message = `the only live copy of volume ${volume.name} is on ${host}, which this plan declares lost`
     const help = isBackedUp(volume.decision)
-      ? `do not wipe ${host} until the data is back. \`runbook status FILE\` says how to restore it on another node`
-      : `the volume is in no backup of runbook; copy it from the disk of ${host} before you wipe that`
+      ? `do not wipe ${host} until the data is back. \`runbook status FILE\` shows how to restore it on another node`
+      : `runbook has no backup of the volume; copy it from the disk of ${host} before you wipe that host`
     return { ...reportDataOutOfReach(volume, host, message, help), severity: 'warning' }
   })
   const isReported = ({ code, path }: Finding): boolean =>

@@ -114,7 +114,7 @@ export async function recordImageLossBeforeRun(
   await writeImageLossRecord(topology, facts, { loss: unresolvedLoss }, connection, io)
   if (isAccepted)
     io.err(
-      `the loss of images is accepted. After this run, push again or delete the tags that cannot be pulled, and make a backup. Only then delete the entry for ${IMAGES_LOST} or RB1120 under 'accept': it would hide the next loss\n`,
+      `the loss of images is accepted. After this run, push again or delete the tags that cannot be pulled, and make a backup. Only then delete the entry for ${IMAGES_LOST} or RB1120 under 'accept': if it stays, it hides the next loss\n`,
     )
 }
 
@@ -185,7 +185,7 @@ export async function writeNote(
   io: Io,
 ): Promise<void> {
   const warn = (reason: string): void =>
-    io.err(`warning: the note ${path} was not written on ${host}: ${sanitizeOutput(reason)}\n`)
+    io.err(`warning: the state file ${path} could not be written on ${host}: ${sanitizeOutput(reason)}\n`)
   try {
     const session = await sessions.to(host)
     const exit = await session.write(path, Buffer.from(`${canonicalJson(content)}\n`), mode)

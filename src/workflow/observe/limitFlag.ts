@@ -28,7 +28,7 @@ export function resolveHostPattern(
   if (parts.length > 0 && hosts.length > 0) return hosts
   throw new CommandError(
     'usage',
-    `${source} '${pattern}' leaves no host`,
+    `${source} '${pattern}' selects no host`,
     `for example: ${source} web,db1 or ${source} web:!w3`,
   )
 }

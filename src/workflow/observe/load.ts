@@ -206,7 +206,7 @@ async function load(
     if (!environments.includes(file))
       throw new CommandError(
         'invalid',
-        `${file} is only a base; name one of its environments: ${environments.join(', ')}`,
+        `${file} is only a base playbook; name one of its environments: ${environments.join(', ')}`,
       )
     if (!existsSync(path)) requireNoRunId(file)
     const nearby = existsSync(path) ? [] : listFilesLike(file, io.cwd)
@@ -274,7 +274,7 @@ async function load(
   if (chosen.only.hosts.every(host => allExcluded.includes(host)))
     throw new CommandError(
       'usage',
-      `--without leaves none of the hosts of ${flags}`,
+      `--without excludes every host selected by ${flags}`,
       `remove either --without or ${flags}`,
     )
   const { spareManagers = [] } = chosen

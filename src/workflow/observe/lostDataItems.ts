@@ -52,7 +52,7 @@ function reportUnreadableStore(
   file: string,
 ): DataLossReport {
   const message = `${symptom}, and the backup store cannot be read: ${why}`
-  const help = `make it readable, since it may have the data: \`${formatCommand({ verb: 'backup list', file })}\` must work first`
+  const help = `make the backup store readable, since it may have the data: \`${formatCommand({ verb: 'backup list', file })}\` must work first`
   return { finding: createFinding(code, path, message, help), data: { is: 'unknown' } }
 }
 
@@ -65,10 +65,10 @@ function reportLoss(
   const restore = `\`${formatCommand({ verb: 'restore', file, flags: { backup: source.name, volume: volumes } })}\``
   const edit = isUnseen && volume && adviseConstraintForWorkingNode(topology, facts, volume)
   const help = survivors
-    ? `${survivors}. Otherwise ${restore} goes back to the backup`
+    ? `${survivors}. Otherwise ${restore} restores the backup`
     : `${edit ? `${edit}; then ` : ''}${restore} brings it back`
   const failedTrial = explainFailedRestoreTrial(source, [part])
-  const copy = `backup set ${source.name} has ${volume ? 'it' : 'its data'}${failedTrial ? `, but ${failedTrial}` : ''}`
+  const copy = `backup ${source.name} has ${volume ? 'it' : 'its data'}${failedTrial ? `, but ${failedTrial}` : ''}`
   const finding = createFinding(code, path, `${symptom}, and ${copy}`, help)
   const data = {
     is: 'lost',

@@ -136,7 +136,7 @@ export async function observeHosts(
     for (const [host, error] of observed.unreachable)
       if (!without.includes(host)) unreachable.set(host, error)
   }
-  throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
+  throw new Error(`planning did not finish after ${MAX_ROUNDS} rounds of queries to the hosts`)
 }
 
 /**
@@ -186,7 +186,7 @@ export function planForEmptyHosts(
     for (const ref of unread) extended.set(factKey(ref), null)
     facts = extended
   }
-  throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
+  throw new Error(`planning did not finish after ${MAX_ROUNDS} rounds of queries to the hosts`)
 }
 
 /** Describes data that is missing on the hosts. `finding` is the error or warning that is shown to the user. */

@@ -72,7 +72,7 @@ export async function parseOnlyFlag(
       throw new CommandError(
         'usage',
         '--only takes stacks, or steps and tags, but not both',
-        'apply one after the other',
+        'apply them in two separate commands',
       )
     const scope = { chosen, ...selectStacks(stacks, wanted, topology) }
     return { only: scope, out: all.filter(host => !scope.hosts.includes(host)) }
@@ -81,8 +81,8 @@ export async function parseOnlyFlag(
   if (stepHosts.size === 0)
     throw new CommandError(
       'usage',
-      'the selection leaves no step',
-      'a step needs one of --tags, and none of --skip-tags',
+      'no step matches the selection',
+      'a step runs only if it has a tag from --tags and no tag from --skip-tags',
     )
   if (hosts.length === 0)
     throw new CommandError(
@@ -90,7 +90,7 @@ export async function parseOnlyFlag(
       wanted.length === 0
         ? '--only and --limit have no host in common'
         : `none of the chosen steps runs on ${wanted.join(', ')}`,
-      `they run on ${[...stepHosts].join(', ')}`,
+      `those steps run on ${[...stepHosts].join(', ')}`,
     )
   const leftOut = terms.some(term => 'flag' in term) && {
     steps: [
@@ -126,7 +126,7 @@ function requireOneStepNamed(name: string, { steps = [] }: Topology): void {
       `--start-at: ${count} steps are called '${name}'`,
       distinct.length > 0
         ? `write ${distinct.map(one => `'${one}'`).join(' or ')}`
-        : 'rename the one that you mean',
+        : 'give the step that you mean a unique name',
     )
   if (count === 0)
     throw new CommandError(
@@ -248,7 +248,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
     if (matchingHosts !== undefined && isStep)
       throw new CommandError(
         'usage',
-        `--only: '${name}' is a ${Object.hasOwn(hosts, name) ? 'host' : 'role'} and a step`,
+        `--only: '${name}' is a ${Object.hasOwn(hosts, name) ? 'host' : 'role'} and also a step`,
         `write host:${name} or step:${name}`,
       )
     if (matchingHosts !== undefined) return { word, hosts: matchingHosts }

@@ -29,7 +29,7 @@ export function resolveStackTerm(term: string, topology: Topology): StackSelecti
   if (selection.services)
     throw new CommandError(
       'usage',
-      `${term}: only a whole stack returns to a release`,
+      `${term}: only a whole stack can be rolled back to a release`,
       `name ${selection.name}`,
     )
   return { ...selection, release: release === 'previous' ? release : Number(release) }
@@ -49,14 +49,14 @@ export function selectStacks(
   if (hosts.length === 0)
     throw new CommandError(
       'usage',
-      'a stack is deployed on a manager, and none is selected',
+      'stacks are deployed from a manager, but no manager is selected',
       `the managers are ${managers.join(', ')}`,
     )
   const stacks = [...Map.groupBy(terms, ({ name }) => name)].map(([name, termsOfStack]): StackSelection => {
     if (termsOfStack.length > 1 && termsOfStack.some(({ release }) => release))
       throw new CommandError(
         'usage',
-        `--only names a release of stack ${name}, and more of it`,
+        `--only names stack ${name} more than once, including with a release`,
         'leave one of them out',
       )
     const wholeStack = termsOfStack.find(({ services }) => !services)

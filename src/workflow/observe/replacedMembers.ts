@@ -21,6 +21,6 @@ export function warnOfReplacedMembers(playbook: ValidPlaybook, observation: Obse
   ]
   if (dropped.length === 0) return []
   const message = `${dropped.join(', ')} must not come back with the old state, which could form a second cluster`
-  const help = 'keep Docker stopped there'
+  const help = 'keep Docker stopped on each such host'
   return [createFinding('RB0865', ['hosts'], message, help)]
 }

@@ -216,11 +216,11 @@ export function explainUnfetchedSets(
   if (listing.is === 'absent')
     return `no host finds a ${repository}. If there is one, mount it or correct its address`
   if (listing.is === 'lacksRestic')
-    return `the ${repository} may have backup sets, but no host has restic yet to read it`
+    return `the ${repository} may have backups, but no host has restic yet to read it`
   if (listing.is === 'unreadable')
-    return `the ${repository} may have backup sets, but cannot be read: ${listing.why}`
+    return `the ${repository} may have backups, but cannot be read: ${listing.why}`
   const newest = listUnfetchedSets(topology, listing, stored).at(-1)
-  if (newest) return `the ${repository} has backup set ${newest.name}, which backup.to lacks`
+  if (newest) return `the ${repository} has backup ${newest.name}, which is not in backup.to`
   if (!listing.hasData || findNewestStoredMs(topology, stored) !== undefined) return undefined
-  return `the ${repository} has data of ${topology.name}, but no whole set. Earlier versions of runbook kept a set's own files only in backup.to`
+  return `the ${repository} has data of ${topology.name}, but no complete backup. Earlier versions of runbook kept a backup's own files only in backup.to`
 }

@@ -90,8 +90,8 @@ async function findLossThatPlanWouldHide(
 function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly HostName[]): DataLossReport {
   if (unasked.length === 0 || report.data.is === 'intact') return report
   const hosts = unasked.join(', ')
-  const message = `this plan would make a new, empty installation, but ${hosts} ${unasked.length === 1 ? 'was' : 'were'} not asked, and may still have the old one`
-  const help = '`runbook status FILE` asks every host, and says what to do'
+  const message = `this plan would make a new, empty installation, but ${hosts} ${unasked.length === 1 ? 'was' : 'were'} not queried, and may still have the old installation`
+  const help = '`runbook status FILE` queries every host, and shows what to do'
   return { ...report, finding: { ...report.finding, message, help } }
 }
 
@@ -114,12 +114,12 @@ export function adviseToMendBackupFirstIfDamaged(
   const damage = explainDamage(backup, dataToRestore)
   if (damage !== undefined) {
     const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: backup.name } })
-    const help = `put back the files of set ${backup.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
+    const help = `put back the files of backup ${backup.name} from another copy, then run \`${verify}\`. No other backup has the data, and ${damage}`
     return leaveToPerson(BACKUP_DAMAGED, help)
   }
   if (!mustBeNamed(backup)) return lossReport
   const repair = formatCommand({ verb: 'repair', file, flags: { restore: backup.name } })
-  const help = `look for the sets of the cluster that was in use. Only set ${backup.name} has the data, and its cluster had already been replaced. \`${repair}\` restores it all the same`
+  const help = `look for backups of the cluster that was last in use. Only backup ${backup.name} has the data, and its cluster had already been replaced. \`${repair}\` restores it anyway`
   return leaveToPerson(CLUSTER_REPLACED, help)
 }
 
@@ -185,7 +185,7 @@ export async function listBackupsToChooseFrom(
   const { name = '', unreadable } = findUnreadableNewerBackup(listing, best) ?? {}
   if (!unreadable || best?.isNamed) return listing
   const repair = best && formatCommand({ verb: 'repair', file, flags: { restore: best.name } })
-  const otherWay = repair ? ` (\`${repair}\` goes on without it)` : ''
+  const otherWay = repair ? ` (\`${repair}\` continues without it)` : ''
   return { unreadable: `backup ${name} may be the newest${otherWay}, but ${unreadable.reason}` }
 }
 

@@ -19,11 +19,11 @@ import {
 import { listBackups } from './restorable.ts'
 
 const FETCH_HELP =
-  '`runbook repair FILE` fetches the sets and restores. apply looks there first too, for which it installs restic, and stops if a set has the data or it cannot look'
+  '`runbook repair FILE` fetches the backups and restores the data. `apply` also installs restic and checks the repository first. It stops if a backup has the data or the check fails'
 const NEWER_SETS_HELP =
-  'a restore looks there for a newer set first. If it cannot, it goes by the sets of backup.to'
+  'a restore first checks the repository for a newer backup. If that fails, it uses the backups in backup.to'
 const ABSENT_HELP =
-  'that is right for a first installation. After a loss, do not apply: run `runbook repair FILE` once the hosts reach the repository'
+  'this is normal for a first installation. After a loss, do not apply: run `runbook repair FILE` once the hosts reach the repository'
 
 /**
  * Hosts without data may mean a first installation, or a data loss. This adds a warning if the answer depends on backups in the

@@ -19,7 +19,7 @@ export function warnOfUnseenCluster(
     observation.firstRound?.failureReasons.get(factKey(firstQuery)) ?? 'its answer was not usable'
   const names = parts.map(({ name }) => name).join(' and ')
   const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${firstQuery.fact} on ${firstQuery.host}, ${reason}`
-  const help = `look at the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan the rest with --without ${firstQuery.host}` : ''}`
+  const help = `check the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan for the other hosts with --without ${firstQuery.host}` : ''}`
   // The warning about the unknown cluster state replaces the reports of individual failed queries. No command suggests running
   // such a plan. If a script runs it anyway, the safety checks refuse it once the hosts are locked.
   const others = observation.findings.filter(finding => !means(finding, 'queryFailed'))

@@ -119,5 +119,5 @@ function writeFiles(git: Git, commit: string, target: string, source: GitSource)
   const root = realpathSync.native(target) + sep
   for (const { name, path } of links)
     if (!existsSync(path) || !(realpathSync.native(path) + sep).startsWith(root))
-      throw refuse(`the link '${name}' leads to no file of the repository`)
+      throw refuse(`the link '${name}' does not point to a file in the repository`)
 }

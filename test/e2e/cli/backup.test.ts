@@ -105,7 +105,7 @@ it.each([
     'a bucket that may only be read',
     () =>
       `s3: { endpoint: "http://127.0.0.1:${String(refusingPort())}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" }`,
-    /could not be put into backups: 403 AccessDenied/,
+    /could not be uploaded to backups: 403 AccessDenied/,
   ],
 ])('fails, with every host free, where the store is %s', async (_, to, says) => {
   const path = join(cluster.folder, 'minimal.yml')
@@ -200,8 +200,12 @@ it('does nothing that cannot be undone where the backup set that the managers re
 })
 
 it.each([
-  ['has no key to', {}, /cannot be told here: [^]*S3_KEY/],
-  ['does not reach', { S3_KEY: 'a', S3_SECRET: 'b' }, /cannot be told here: .*127\.0\.0\.1/],
+  ['has no key to', {}, /cannot check from this machine whether backup \S+ still exists: [^]*S3_KEY/],
+  [
+    'does not reach',
+    { S3_KEY: 'a', S3_SECRET: 'b' },
+    /cannot check from this machine whether backup \S+ still exists: .*127\.0\.0\.1/,
+  ],
 ])('goes on where this machine %s the store, and says that it could not tell', async (_, env, untold) => {
   const path = join(cluster.folder, 'minimal.yml')
   const playbook = readFileSync(path, 'utf8')
@@ -262,7 +266,7 @@ it.each([
     (path: string) => {
       rmSync(path)
     },
-    /set first is incomplete: swarm\.tar was not kept whole/,
+    /backup first is incomplete: swarm\.tar was not stored completely/,
   ],
   [
     'incomplete by a record that was cut short',
@@ -270,7 +274,7 @@ it.each([
     (path: string) => {
       truncateSync(path, 20)
     },
-    /set first is incomplete: swarm\.tar was not kept whole/,
+    /backup first is incomplete: swarm\.tar was not stored completely/,
   ],
   [
     'proven in part',
@@ -278,7 +282,7 @@ it.each([
     (path: string) => {
       truncateSync(path, 100)
     },
-    /it was never read back whole: SHA256SUMS names other files/,
+    /it was never fully verified: SHA256SUMS lists different files/,
   ],
   [
     'never proven',
@@ -286,7 +290,7 @@ it.each([
     (path: string) => {
       rmSync(path)
     },
-    /it was never read back whole/,
+    /it was never fully verified/,
   ],
 ])(
   'refuses a backup set that is %s by the name of its file, before anything is touched',

@@ -36,7 +36,7 @@ it.each(Object.entries(PLAYBOOKS))(
     }
     await expectCode('apply site.yml --yes', 0)
     setMembers('b')
-    expect(await expectCode('recover lb-loss site.yml --yes', 12)).toContain('leaves out the edit of')
+    expect(await expectCode('recover lb-loss site.yml --yes', 12)).toContain('ignores your edit of')
     for (const { files } of Object.values(site.simulation.hosts))
       Reflect.deleteProperty(files, getRecordPath('site'))
     expect(await expectCode('recover lb-loss site.yml --yes', 12)).toContain('would be cut off from a')

@@ -90,7 +90,7 @@ it('is refused by name before anything is made: no list, then an archive that is
   await expect(applying('site.yml')).rejects.toThrow(/^bundle\/ucp\.tar\.gz is damaged: its sha256 is /)
   writeFileSync(path, whole.subarray(0, 99))
   await expect(applying('site.yml')).rejects.toThrow(
-    /RB0231\n {2}bundle\/ucp\.tar\.gz has 99 bytes, and \d+ are listed/,
+    /RB0231\n {2}bundle\/ucp\.tar\.gz has 99 bytes, but should have \d+/,
   )
   writeFileSync(path, whole)
   await expect(applying('later.yml')).rejects.toThrow(/bundle has no images of UCP 3\.2\.7: it has 3\.2\.6/)

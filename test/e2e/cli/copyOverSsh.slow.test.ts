@@ -66,7 +66,7 @@ describe.skipIf(cannot !== undefined)(
       expect(digestOf("b/new/it's $a")).toBe(digestOf('a/dump'))
       expect(fs.statSync(at("b/new/it's $a"))).toMatchObject({ mode: 0o100600, uid: 0 })
       const again = await copy('/mnt/dump', "/mnt/new/it's $a", ", owner: copier, mode: '0640'")
-      expect(again.journal).toContain('b has this content already')
+      expect(again.journal).toContain('b already has this content')
       expect(fs.statSync(at("b/new/it's $a"))).toMatchObject({ mode: 0o100640, uid: 61234 })
       expect(fs.readdirSync(at('b/new'))).toEqual(["it's $a"])
     })
@@ -77,7 +77,7 @@ describe.skipIf(cannot !== undefined)(
     ])('%s what an interrupted copy has left', async (name, left, isContinued) => {
       fs.writeFileSync(at(partOf(`/mnt/${name}`)), left)
       const { journal } = await copy('/mnt/dump', `/mnt/${name}`)
-      expect(journal.includes('continuing after')).toBe(isContinued)
+      expect(journal.includes('resuming the copy')).toBe(isContinued)
       expect(digestOf(`b/${name}`)).toBe(digestOf('a/dump'))
     })
 

@@ -132,7 +132,7 @@ it('a base without name and hosts stands for its environments', async () => {
   expect(await type('config web/base.yml --environments')).toBe('web/one.yml\nweb/two.yml\n')
   expect(await type('config ./web/two.yml --environments')).toBe('./web/two.yml\nweb/one.yml\n')
   expect((await site.type('runbook plan web/base.yml --offline')).text).toContain(
-    'web/base.yml is only a base; name one of its environments: web/one.yml, web/two.yml',
+    'web/base.yml is only a base playbook; name one of its environments: web/one.yml, web/two.yml',
   )
   write('web/two.yml', 'extends: base.yml\nname: two\nhosts: { b: 192.0.2.2 }\n')
   expect(await type('validate web/base.yml')).toMatch(

@@ -302,7 +302,7 @@ describe.skipIf(noHostOnLoopback !== undefined)('an http step on a real host', {
         .join(''),
     )
     const { code, text } = await site.type('resume')
-    expect(text).toContain('an interrupted run may have sent the request')
+    expect(text).toContain('an interrupted run may already have sent the request')
     expect([code, api.seen.length]).toEqual([17, 1])
   })
 })

@@ -25,7 +25,7 @@ it("advises no emergency repair while only DTR's health requests time out", asyn
   })
   const { text } = await site.type('runbook status dtr-ha.yml --verbose')
   expect(text).toMatch(
-    /^dtr-ha: AT RISK\. Clients are served.* d1 to d3: DTR's health request gets no answer/,
+    /^dtr-ha: AT RISK\. Clients are served.* d1 to d3: DTR does not answer its health check/,
   )
   expect(text).not.toMatch(/next: runbook (recover|repair)/)
 })

@@ -75,7 +75,7 @@ ${more}`,
     const site = await backUpAndWipe()
     push(site, ['app:2', 'app:3', 'app:latest'], 'second')
     const restore = ['runbook restore own.yml --backup good']
-    expect(await expectLoss(site, /1 of 3 tags of set good cannot be pulled: app:1/)).toEqual(restore)
+    expect(await expectLoss(site, /1 of 3 tags of backup good cannot be pulled: app:1/)).toEqual(restore)
     expect((await succeed(site, 'apply --yes')).text).toContain('warning[RB1122]')
     await succeed(site, 'backup create --backup later --yes')
     expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'later'])
@@ -101,7 +101,7 @@ ${more}`,
     await succeed(site, 'apply --yes')
     push(site, ['app:2', 'app:latest'])
     expect((await succeed(site, 'status --verbose')).text).toContain(
-      'every tag of set good can be pulled again',
+      'every tag of backup good can be pulled again',
     )
     expect((await succeed(site, 'backup create --yes')).text).not.toContain('is marked')
     expect((await succeed(site, 'status --verbose')).text).not.toMatch(/RB112[23]/)

@@ -104,7 +104,9 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     })
 
     const backup = await succeed(site, 'runbook backup create minimal.yml --backup later --yes')
-    expect(backup.text).toContain('backup later is marked, because 1 of 3 tags cannot be pulled: team/app:2')
+    expect(backup.text).toContain(
+      'backup later is marked as suspect, because 1 of 3 tags cannot be pulled: team/app:2',
+    )
     expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'later'])
     expect((await site.type('runbook backup list minimal.yml')).text).toContain('marked: 1 of 3 tags')
 
@@ -226,7 +228,7 @@ backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey },
     expect(restore.text).not.toContain('make a new backup')
     expect(restore.code).toBe(15)
     const status = await site.type('runbook status own.yml')
-    expect(status.text).toContain('the registry has no images, but had 3 tags when set good was made')
+    expect(status.text).toContain('the registry has no images, but had 3 tags when backup good was made')
     expect(status.code).toBe(18)
   })
 
@@ -277,7 +279,7 @@ backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey },
     for (const backupName of ['second', 'third']) {
       const { text } = await succeed(site, `runbook backup create own.yml --backup ${backupName} --yes`)
       expect(text).toContain(
-        `backup ${backupName} is marked, because 2 of 3 tags of backup good are gone: team/app:1, team/app:2`,
+        `backup ${backupName} is marked as suspect, because 2 of 3 tags of backup good are gone: team/app:1, team/app:2`,
       )
     }
     // A controller may die between the set and its assessment.
@@ -304,6 +306,6 @@ backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey },
     rewritePlaybook(site, text => text.replace('env:NOT_SET', 'env:ALICE_PASSWORD'))
     wipe(site, EXPORT)
     const restore = await succeed(site, 'runbook restore registry-ha.yml')
-    expect(restore.text).toContain("3 of 3 tags can be pulled (by the registry's own list)")
+    expect(restore.text).toContain("3 of 3 tags can be pulled (using the registry's own tag list)")
   })
 })

@@ -44,7 +44,7 @@ it.each(['d1', 'd3'])(
     const { text, next } = await site.type(STATUS)
     expect(text).toMatch(
       new RegExp(
-        `^dtr-ha: DOWN. Clients that reach ${host} cannot pull from dtr.example.com. ${host} \\S+ does not have the shared storage at /mnt/dtr; its clients cannot pull registry `,
+        `^dtr-ha: DOWN. Clients that reach ${host} cannot pull from dtr.example.com. ${host} \\S+ has not mounted the shared storage at /mnt/dtr; its clients cannot pull registry `,
       ),
     )
     expect(next).toEqual(['runbook repair dtr-ha.yml'])
@@ -102,7 +102,7 @@ it('restarts a replica whose container still has the folder beneath the mount', 
   unmountShare(site.simulation, 'd3')
   updateStorageHost(site.simulation, 'd3', { ownDisk: false })
   expect((await site.type(STATUS)).text).toMatch(
-    /^dtr-ha: DOWN. .* d3 \S+ still uses its own disk in place of/,
+    /^dtr-ha: DOWN. .* d3 \S+ still uses its own disk instead of/,
   )
   await succeed(site, REPAIR)
   expect(pushThrough(site, 'd3')()).toEqual([SHARE])
@@ -116,7 +116,7 @@ it('copies what the mount hides after a reboot, and restarts nothing', async () 
   powerOn(site.simulation, 'd3')
   await site.sleep(60_000)
   expect((await site.type(STATUS)).text).toMatch(
-    /^dtr-ha: AT RISK. Images that .* d3 \S+ has pushed data on its own disk/,
+    /^dtr-ha: AT RISK. Images that .* d3 \S+ has uploaded data on its own disk/,
   )
   expect((await succeed(site, REPAIR)).text).toContain('done, 1 change')
   expect(listStores()).toEqual([SHARE])

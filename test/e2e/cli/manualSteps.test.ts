@@ -77,7 +77,10 @@ it('refuses to confirm the copy of a folder, which is many steps', async () => {
   writeFileSync(join(site.folder, 'pages/index.html'), 'new')
   rewritePlaybook(site, () => `${HEAD}  - { name: Copy, confirm: Go?, file: { source: pages, path: /srv } }`)
   const { code, text } = await script('validate slots.yml')
-  expect([code, text]).toEqual([10, expect.stringContaining("the copy of a folder cannot have 'confirm'")])
+  expect([code, text]).toEqual([
+    10,
+    expect.stringContaining("a step that copies a folder cannot have 'confirm'"),
+  ])
 })
 
 it('calls a waiting run failed neither in JSON, nor in its log, a pull request or a notice of team mode', async () => {

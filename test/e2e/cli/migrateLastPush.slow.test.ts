@@ -125,7 +125,7 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
     for (const way of ['copy', 'cutover', 'back']) {
       const { code, text } = await migrate(`${way} --only unknown --runs-dir elsewhere`)
       expect([code, await readBoth('unknown')], way).toEqual([exits.failed, [left, stale]])
-      expect(text).toContain('no copy of this tag is on record')
+      expect(text).toContain('no record of copying this tag')
       expect(text).not.toMatch(/now switch|next:/)
     }
   })
@@ -156,7 +156,7 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
     await old.push('unkept', 'prod')
     const { code, text } = await migrate('copy --only unkept --runs-dir own.yml')
     expect(code).toBe(0)
-    expect(text).toMatch(/warning: the ledger .* cannot be used/)
+    expect(text).toMatch(/warning: the copy history in .* cannot be used/)
   })
 
   it('does not overwrite a push that arrives while the layers are copied', async () => {
@@ -218,14 +218,14 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
   })
 
   it.each([
-    ['an empty list', /_catalog/, 200, '', 'lists no repository for a client without a login'],
+    ['an empty list', /_catalog/, 200, '', 'lists no repository for an anonymous client'],
     ['a failed pass', /\/blobs\//, 403, '--only stays', '1 image could not be copied'],
     [
       'a pass in which every image is broken',
       /\/blobs\//,
       404,
       '--only stays',
-      'not one image can be pulled',
+      'no image at all can be pulled',
     ],
     ['a pass without images', /^$/, 0, '--except *', 'no image was found'],
   ])('tells nobody to switch after %s', async (_, pattern, status, flags, message) => {

@@ -16,7 +16,7 @@ it('warns before a cutover and a way back if the images of the services cannot b
     return Object.assign(session, { probe })
   })
   onTestFinished(site.close)
-  const warning = 'warning: the manager did not say which images its services use'
+  const warning = "warning: the manager did not report which images the swarm's services use"
   const plan = (way: string) =>
     site.type(`runbook migrate ${way} dtr-ha.yml --to https://127.0.0.1:1 --dry-run`)
   for (const way of ['cutover', 'back']) {

@@ -84,9 +84,9 @@ const kept = (name: string): unknown => {
 }
 
 it.each([
-  ['wbe', "no product or kind of step is called 'wbe'", "did you mean 'web'?"],
-  ['Relase', "no product or kind of step is called 'Relase'", "did you mean 'Release'?"],
-  ['data', "'data' is a role and a step", 'write host:data or step:data'],
+  ['wbe', "nothing here is called 'wbe'", "did you mean 'web'?"],
+  ['Relase', "nothing here is called 'Relase'", "did you mean 'Release'?"],
+  ['data', "'data' is a role and also a step", 'write host:data or step:data'],
   ['host:Release', "no host and no role is called 'Release'", /w1/],
   ['step:web', "no step is called 'web'", /Release/],
   ['Release on w1', "no product or kind of step is called 'Release on w1'", "did you mean 'Release'?"],

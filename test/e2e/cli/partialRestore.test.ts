@@ -59,7 +59,7 @@ it('restores one repository from the newest set that has it, and leaves other de
   await type(64, 'restore site.yml --repository team/app --backup second')
   const text = await type(0, 'restore site.yml --repository team/app --backup first')
   expect(text).toContain(
-    'team/app: 2 of 2 tags can be pulled; team/app:2 kept the image that was pushed since',
+    'team/app: 2 of 2 tags can be pulled; team/app:2 kept the image pushed after the backup',
   )
   expect(listImages()).toEqual({ ...others, 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a3' })
   expect(await type(0, 'restore site.yml --repository team/app2')).toContain('Restore of backup first')
@@ -126,9 +126,12 @@ it('says how it has checked the layers beside restic, and checks only a reposito
 
 it('takes no repository from a snapshot that is known to be damaged', async () => {
   await backUpImagesWithRestic()
-  const damage = { format: 'runbook.damage/1', files: { 'images.restic.json': 'it cannot be read whole' } }
+  const damage = {
+    format: 'runbook.damage/1',
+    files: { 'images.restic.json': 'it cannot be read completely' },
+  }
   writeFileSync(join(site.folder, 'backups/first/damage.json'), JSON.stringify(damage))
-  expect(await type(12, 'restore site.yml --repository team/app')).toContain('cannot be read whole')
+  expect(await type(12, 'restore site.yml --repository team/app')).toContain('cannot be read completely')
 })
 
 it('warns of a note of damage that cannot be read, and goes on', async () => {
@@ -139,7 +142,7 @@ it('warns of a note of damage that cannot be read, and goes on', async () => {
   for (const command of ['status', 'restore'])
     expect
       .soft(await type(0, `${command} site.yml`))
-      .toMatch(/warning: first\/damage.json in .* cannot be read .*could not tell/)
+      .toMatch(/warning: first\/damage.json in .* cannot be read .*runbook cannot use it/)
 })
 
 it('resumes a restore of lost images from restic that broke off before the first blob', async () => {

@@ -216,7 +216,7 @@ it.each([
     site.reinstall(['lb2'])
     expect((await site.type(`runbook status ${FILE}`)).text.includes('An edit')).toBe('registry' in keys)
     const { text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
-    expect(text).toMatch(/RB1284.*lb1 contradicts it in the balancer's/)
+    expect(text).toMatch(/RB1284.*the load balancer's .* is different on lb1/)
     expect(site.filesOf('lb1')['/etc/haproxy/haproxy.cfg']?.content).not.toMatch(/bind .*:443\b/)
   },
 )

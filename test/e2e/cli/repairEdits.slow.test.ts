@@ -74,7 +74,7 @@ it('needs approvals for its stages', async () => {
   execSync(`git init -q -b main . && git add approvals.yml && ${commit}`, { cwd: site.folder })
   site.reinstall(['r2'])
   const repair = () => site.type('runbook repair registry-ha.yml --yes --approvals-from main')
-  expect((await repair()).text).toMatch(/Stage 1: start what is stopped.* is not approved/)
+  expect((await repair()).text).toMatch(/Stage 1: start anything that has stopped.* is not approved/)
   await site.type('runbook repair registry-ha.yml --yes')
   stopService(site.simulation, 'r1', 'docker-registry')
   powerOff(site.simulation, 'r3')

@@ -138,7 +138,10 @@ describe('growing and shrinking', () => {
     getSwarms(simulation)['former'] = { ...structuredClone(swarm), nodes: { other: { ...manager.node } } }
     ensureEngineState(simulation, 'd4').swarm = 'former'
     const { code, text } = await site.type(APPLY)
-    expect([code, text]).toEqual([12, expect.stringMatching(/RB0840 host d4 .* follows other managers/)])
+    expect([code, text]).toEqual([
+      12,
+      expect.stringMatching(/RB0840 host d4 .* knows managers that are not this swarm's/),
+    ])
     expect(readEngineState(simulation, 'd4').swarm).toBe('former')
   })
 })

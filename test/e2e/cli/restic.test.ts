@@ -113,7 +113,7 @@ describe('a backup set with restic', () => {
   })
 
   it.each([
-    { printed: 'unreadable ID', code: 0, problem: 'cannot be read whole', isDamaged: true },
+    { printed: 'unreadable ID', code: 0, problem: 'cannot be read completely', isDamaged: true },
     { printed: 'errors', code: 0, problem: 'the restic repository has errors', isDamaged: false },
     { printed: '', code: 3, problem: 'its snapshots could not be checked', isDamaged: false },
   ])('is not verified if the check finds: $problem', async ({ printed, code, problem, isDamaged }) => {
@@ -251,7 +251,7 @@ describe("a restic repository's health", () => {
     await openBackedUpShop(failScripts(failures))
     rmSync(join(site.folder, 'backups'), { recursive: true })
     await type('backup create')
-    expect(await type('backup fetch')).toContain('cannot be read whole')
+    expect(await type('backup fetch')).toContain('cannot be read completely')
     failures.clear()
     expect(await type('backup fetch')).toContain('fetched backup')
     expect(await type('backup list')).not.toMatch(/damaged|incomplete/)
@@ -266,7 +266,7 @@ describe("a restic repository's health", () => {
     expect(await type('status', exits.unsteady)).toContain('last 2 prunings')
     failures.set('save-set', 'full')
     expect(await type('backup create')).not.toContain('removed the old')
-    expect(await type('status', exits.unsteady)).toContain("lacks the last set's own files")
+    expect(await type('status', exits.unsteady)).toContain("is missing the last backup's own files")
   })
 
   it('has the older sets whose snapshots another job has forgotten', async () => {
@@ -294,7 +294,7 @@ describe('a new controller with empty hosts', () => {
     const before = JSON.stringify(site.simulation.hosts)
     const status = await site.type('runbook status volumes.yml')
     expect(status.next).toEqual(['runbook repair volumes.yml'])
-    expect(status.text).toContain('may have backup sets')
+    expect(status.text).toContain('may have backups')
     expect(await type('backup list')).toContain('runbook backup fetch volumes.yml')
     expect(await type('repair --dry-run')).toContain('Install restic')
     expect(await type('apply --dry-run')).toContain('RB0576')

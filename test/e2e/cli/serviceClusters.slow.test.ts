@@ -183,7 +183,7 @@ describe('members that disagree', () => {
     const { type, getHost, events, empty } = await openSite(COLD)
     getHost('n1').state[getClusterIdKey('db')] = 7
     expect(await type('status', 20)).toMatch(
-      /^site: DOWN. Nobody can rely on db, which is split into 2 clusters: n1 \| n2, n3.*To keep that, on n1 /,
+      /^site: DOWN. Nobody can rely on db, which is split into 2 clusters: n1 \| n2, n3.*To keep that cluster, do this on n1: /,
     )
     expect(await type('apply --yes --set size=2', 12)).toContain('RB1428')
     expect(await type('backup create --yes', 0)).toContain('service db [n2]')
@@ -196,7 +196,9 @@ describe('members that disagree', () => {
   it('only in their lists are split too, and the backup comes from the majority or not at all', async () => {
     const { type, lists } = await openSite(`${COLD}, members: { list: db-list }`)
     lists.set('n1', 'n1').set('n2', 'n2 n3').set('n3', 'n2 n3')
-    expect(await type('status', 20)).toMatch(/split into 2 clusters: n1 \| n2, n3.*To keep that, on n1 /)
+    expect(await type('status', 20)).toMatch(
+      /split into 2 clusters: n1 \| n2, n3.*To keep that cluster, do this on n1: /,
+    )
     expect(await type('apply --yes', 12)).toContain('RB1428')
     expect(await type('backup create --yes', 0)).toContain('service db [n2]')
     lists.set('n2', 'n2').set('n3', 'n3')
@@ -209,7 +211,9 @@ describe('members that disagree', () => {
     const { type, getHost } = await openSite('')
     await type('backup create --yes', 0)
     for (const host of FIRST_THREE) getHost(host).state[getClusterIdKey('db')] = 7
-    expect(await type('status', 20)).toMatch(/DATA LOST.*another cluster than the one that was applied/)
+    expect(await type('status', 20)).toMatch(
+      /DATA LOST.*runs a different cluster on .* than at the last apply/,
+    )
     await type('backup create --yes', 12)
     await type('restore --yes-name site', 0)
     expect(await type('apply --yes', 0)).toContain('0 changes')
@@ -230,7 +234,7 @@ describe('members that disagree', () => {
   it('are not founded anew without a word, if no backup has their data', async () => {
     const { type, empty } = await openSite(COLD)
     FIRST_THREE.forEach(empty)
-    expect(await type('apply --yes', 12)).toContain('db has no member with the data of its cluster')
+    expect(await type('apply --yes', 12)).toContain("db has no member that still has the cluster's data")
   })
 })
 

@@ -98,7 +98,7 @@ describe('the data of a declared service, without Docker', () => {
     Object.assign(simulation.hosts['e1']?.files ?? {}, {
       '/var/lib/runbook/restores/kv': { content: 'id cleared\n', mode: '0644' },
     })
-    expect((await type('apply --yes')).text).toContain('kv is half restored')
+    expect((await type('apply --yes')).text).toContain('kv is only partly restored')
     expect(await type('backup create --yes')).toMatchObject({ code: 12 })
     expect(await type('restore --yes-name site')).toMatchObject({ code: 0 })
     expect(await type('apply --yes')).toMatchObject({ code: 0 })

@@ -149,7 +149,7 @@ ${Object.keys(MANY)
   it.each([
     ['a plain value', (text: string) => `added: hunter33\n${text}`, "bad.yml:1: 'added' is not encrypted"],
     ['a cut value', (text: string) => text.replace(/,type:str\]/, ''), "bad.yml:1: 'db' is damaged"],
-    ['no metadata', (text: string) => text.replace(/^sops:[^]*/m, ''), "lacks its 'sops' section"],
+    ['no metadata', (text: string) => text.replace(/^sops:[^]*/m, ''), "has no 'sops' section"],
   ])('with %s is refused without a key', async (_, damage, message) => {
     writeFileSync(at('bad.yml'), damage(read('few.yml')))
     writeSite('bad.yml', [{ show: 'hello' }])

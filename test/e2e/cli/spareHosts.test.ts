@@ -275,7 +275,7 @@ describe('a restore', () => {
     mkdirSync(join(site.folder, 'backups/night/restored.json'))
     const { text } = await succeed(site, 'runbook restore spare.yml --from site.yml --yes-name site-spare')
     expect(text).toMatch(
-      /a backup of cluster site, \d+ \w+ old.*images: verified.*the store could not record/,
+      /a backup of cluster site, \d+ \w+ old.*images: verified.*the backup store could not record/,
     )
     expect(text).not.toContain('point DNS')
     expect([...contacted].sort()).toEqual(['spare1', 'spare2'])

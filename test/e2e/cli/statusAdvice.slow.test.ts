@@ -96,11 +96,11 @@ it('tells a stage that removes a member from one that only starts it', async () 
   const site = await installForTest('dtr-ha')
   await succeed(site, 'runbook exec d2 -f dtr-ha.yml --write --yes -- systemctl stop docker')
   expect((await succeed(site, 'runbook repair dtr-ha.yml --yes')).text).toContain(
-    'Stage 1: start what is stopped, and set up what is missing',
+    'Stage 1: start anything that has stopped, and set up anything missing',
   )
   site.reinstall(['d2'])
   expect((await succeed(site, 'runbook repair dtr-ha.yml --yes')).text).toContain(
-    'Stage 1: remove the failed members from the cluster, and set up what is missing',
+    'Stage 1: remove the failed members from the cluster, and set up anything missing',
   )
 })
 

@@ -356,14 +356,14 @@ describe('a bad file is named with its host or store', () => {
     for (const file of inStore)
       expect(countWarnings(list.text, `${site.set}/${file} in backups`), list.text).toBe(1)
     writeFileSync(site.locate('set.json'), bad)
-    expect((await site.type('restore --dry-run')).text).toMatch(/its document set.json (is|does) /)
+    expect((await site.type('restore --dry-run')).text).toMatch(/its set.json (is|does) /)
   })
 
   it('a lease refuses changes until a person ends it', async () => {
     const site = await open('shop', REGISTRY)
     Object.assign(site.simulation.hosts['r1']?.custody?.leases.at(-1) ?? {}, { record: '{"run":"../x"}' })
-    const problem = /r1.*could not tell who has the lock, because lease\/1.is lacks 'state'/
-    expect((await site.type('status')).text).toMatch(/could not tell who has the lock/)
+    const problem = /r1.*the lock's holder is unknown, because lease\/1.is lacks 'state'/
+    expect((await site.type('status')).text).toMatch(/the lock's holder is unknown/)
     const { code, text } = await site.type('backup create --yes')
     expect([code, text]).toEqual([14, expect.stringMatching(problem)])
     expect((await site.type('lock release')).code).toBe(0)

@@ -179,7 +179,7 @@ describe('UCP and DTR', () => {
     writeFileSync(join(site.folder, 'key'), own, { mode: 0o600 })
     for (const flag of ['--dry-run', '--yes']) {
       const { code, text } = await site.type(`runbook backup create minimal.yml ${flag}`)
-      expect(text).toContain('the identity file:key cannot read a backup')
+      expect(text).toContain('the identity file:key cannot decrypt a backup')
       expect(text).not.toContain('done:')
       expect(code).toBe(12)
     }

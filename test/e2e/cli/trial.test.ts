@@ -51,7 +51,7 @@ it('a trial follows each backup if the playbook asks for it, and names what it l
   editPlaybook(site, 'backup:\n', 'backup:\n  trial: true\n')
   const text = await type(0, 'backup create FILE --yes')
   expect(text).toMatch(
-    /volume shop_orders: test-restored in 1s, with 2 rows.*not test-restored: swarm; a drill restores it/,
+    /volume shop_orders: test-restored in 1s, with 2 rows.*not test-restored: swarm; test it with a drill/,
   )
   expect(text.match(/warning\[RB0524]/g)).toHaveLength(1)
   expect(text.match(/next:/g)).toHaveLength(1)
@@ -77,7 +77,9 @@ it('a volume that does not come back fails the trial with its cause, and the oth
     verdict: { code: 0, out: 'failed 3 volume shop_orders' },
   }
   const text = await type(15, 'backup trial FILE --yes')
-  expect(text).toMatch(/shop_uploads: test-restored.*would not restore.*shop_orders failed: it has no table/)
+  expect(text).toMatch(
+    /shop_uploads: test-restored.*failed its test restore.*shop_orders failed: it has no table/,
+  )
   expect(await type(0, 'backup list FILE')).toContain('it has no table')
   answers = {}
   await type(0, 'backup trial FILE --yes')
@@ -92,7 +94,7 @@ it('a copy that is not whole ends the trial with 15, and its set is still the on
     verdict: { code: 0, out: 'passed 3 volume shop_orders: 2 rows, but not whole: table a is missing' },
   }
   expect(await type(15, 'backup trial FILE --volume orders --yes')).toMatch(
-    /table a is missing.*would not restore all of volume shop_orders/,
+    /table a is missing.*is incomplete for volume shop_orders/,
   )
   expect(await type(0, 'restore FILE --volume orders --dry-run')).not.toContain('older')
   expect(await type(18, 'status FILE')).toMatch(/AT RISK.*The test restore failed: volume shop_orders/)

@@ -32,7 +32,7 @@ it('asks again, and then refuses by name to move a database whose place is unkno
   timeOut(/runbook-volume-uses/)
   const { code, text } = await site.type(APPLY)
   expect(code).toBe(12)
-  expect(text).toContain('m1 was asked twice for volume.uses, and the query was not answered')
+  expect(text).toContain('m1 was queried twice for volume.uses, and the query was not answered')
 })
 
 it('goes on as its help says, but heeds an answer that comes under the lock', async () => {
@@ -65,7 +65,7 @@ it('status cannot tell of a volume whose check fails, and says why', async () =>
   timeOut(COPIES)
   const { code, lines, text } = await site.type('runbook status volumes.yml')
   expect([code, lines[0]]).toEqual([18, 'volumes: CANNOT TELL. A check got no answer.'])
-  expect(text).toMatch(/w1 was asked twice for volume.copies.*runbook explain RB1152/)
+  expect(text).toMatch(/w1 was queried twice for volume.copies.*runbook explain RB1152/)
   expect((await site.type('runbook repair volumes.yml --yes')).code).toBe(18)
 })
 
@@ -74,5 +74,5 @@ it('status cannot tell while a host does not say whether a drill has left a faul
   timeOut(/^w1 .*runbook-drill-look/s)
   const { code, lines, text } = await site.type('runbook status volumes.yml')
   expect([code, lines[0]]).toEqual([18, 'volumes: CANNOT TELL. A check got no answer.'])
-  expect(text).toContain('w1 was asked twice for drill.faults')
+  expect(text).toContain('w1 was queried twice for drill.faults')
 })

@@ -58,7 +58,7 @@ describe('a host that was not asked', () => {
     site.reinstall(['m1', 'm2'])
     const { code, text } = await site.type(`runbook apply site.yml --yes ${flag}`)
     expect(code, text).toBe(12)
-    expect(text).toContain('m3 was not asked')
+    expect(text).toContain('m3 was not queried')
     expect(text).not.toMatch(/no manager belongs|runbook restore/)
   })
 

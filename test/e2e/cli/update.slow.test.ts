@@ -149,7 +149,7 @@ it('refuses a link that leads out of the repository, and a version that is not t
   symlinkSync(join(site, 'b.yml'), join(root, 'steps/link'))
   publish('steps', 'v3', {})
   await expect(runUpdate({ file: 'a.yml' })).rejects.toThrow(
-    "the link 'link' leads to no file of the repository",
+    "the link 'link' does not point to a file in the repository",
   )
   usePlaybook('a', 'v9')
   await expect(runUpdate({ file: 'a.yml' })).rejects.toThrow(/v9 of .* could not be fetched/)

@@ -240,7 +240,7 @@ describe('a lost volume', () => {
     await openBackedUpShop()
     emptyDatabaseLater()
     addRows(site.simulation, 'shop_orders', ROWS)
-    expect((await run('backup create FILE --yes')).text).toContain('shop_orders was created anew on w1')
+    expect((await run('backup create FILE --yes')).text).toContain('shop_orders was recreated on w1')
     expect((await run('status FILE')).text).toContain('DATA LOST')
   })
 
@@ -428,7 +428,9 @@ describe('a backup', () => {
     damage.powerOff(site.simulation, 'w1')
     addToPlaybook('accept: [{ code: RB1445, reason: w1 is being repaired }]\n')
     const text = await succeed('backup create FILE --yes')
-    expect(text).toContain('is marked, because it lacks volume shop_orders, which set good has')
+    expect(text).toContain(
+      'is marked as suspect, because it is missing volume shop_orders, which backup good has',
+    )
     expect(text).not.toMatch(/(?<!skipped, not )removed/)
   })
 
@@ -469,7 +471,7 @@ describe('a backup', () => {
     ])
     expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
     expect(await succeed('backup list FILE')).toContain(
-      'incomplete: swarm.tar was not kept whole; volume-shop_uploads.tar',
+      'incomplete: swarm.tar was not stored completely; volume-shop_uploads.tar',
     )
     isFailing = false
     await succeed('resume')
@@ -595,7 +597,7 @@ describe('a backup', () => {
     })
     const marked = await succeed('backup create FILE --yes --backup bad')
     expect(marked).toContain(
-      'backup bad is marked, because volume shop_orders has 0 rows, and had 20 in set good',
+      'backup bad is marked as suspect, because volume shop_orders has 0 rows, but had 20 in backup good',
     )
     expect(marked).not.toContain('removed')
     expect(await succeed('restore FILE --volume orders')).toMatch(

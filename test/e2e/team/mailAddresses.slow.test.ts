@@ -34,5 +34,5 @@ it('names a recipient that the mail did not go to', async () => {
   const mail = { from: 'runbook@example.com', to: ['ops@example.com', 'dev@example.com and others'] }
   const targets = await openNoticeTargets({ tell: { mail } }, { cwd: folder, env: {}, err })
   await targets.get('mail')?.({ id: '1', event: 'schedule', subject: 'The backup failed', body: '' })
-  expect(err.mock.calls.join()).toContain('the mail did not go to dev@example.com and others')
+  expect(err.mock.calls.join()).toContain('the mail was not delivered to dev@example.com and others')
 })

@@ -72,7 +72,7 @@ describe('the timetable', () => {
     for (const source of [commit(1), { folder: 'b' }]) {
       const { timetable, remarks } = mergeTimetable(stored, [schedule('drift')], source, 200)
       expect(timetable).toEqual(stored)
-      expect(remarks.join()).toContain('stay (drift, backup)')
+      expect(remarks.join()).toContain('stay active (drift, backup)')
     }
     const newer = mergeTimetable(stored, [schedule('drift')], commit(3), 200)
     expect(newer.timetable.schedules).toEqual([{ ...schedule('drift'), sinceMs: 100 }])

@@ -71,7 +71,7 @@ it('reports a scheduled backup that is marked, although it ends with 0', async (
   const schedule = { name: 'nightly', does: 'backup', file: 'site.yml', at: '0 2 * * *' } as const
   expect(await runScheduledTask(schedule, 'id', captureIo(cwd).io)).toMatchObject({
     code: 0,
-    wrong: ['the backup is marked (RB1443), because volume a has 1 rows'],
+    wrong: ['the backup is marked as suspect (RB1443), because volume a has 1 rows'],
   })
 })
 
@@ -178,7 +178,7 @@ it('plans no request for another version of the playbook, unless the worker has 
   expect(await plan({ commit: 'f'.repeat(40), playbookDigest: digest })).toMatchObject({ code: 2 })
   for (const [commit, code, words] of [
     ['f'.repeat(40), 13, 'and pull in'],
-    [head, 13, 'an edit that is not committed'],
+    [head, 13, 'has an uncommitted edit'],
     [earlier, 2, 'the plan of the later commit'],
   ] as const)
     expect(await plan({ commit, playbookDigest: 'other' })).toMatchObject({

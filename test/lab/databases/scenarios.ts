@@ -216,7 +216,10 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     const starts = await listStarts()
     for (const filter of ['head -n 1', 'head -n -40']) {
       await backUpThrough(at, filter)
-      assert.match(await expectExit(at, 'backup trial', 15, '--yes'), /would not restore/)
+      assert.match(
+        await expectExit(at, 'backup trial', 15, '--yes'),
+        /failed its test restore|the test restore of backup \S+ is incomplete/,
+      )
     }
     await backUp(at)
     const passed = new RegExp(`service ${name}: test-restored in [^,]*, with \\d+ rows next:`)

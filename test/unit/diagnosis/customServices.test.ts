@@ -158,11 +158,19 @@ it.each([
   [
     'restartedEmpty restartedEmpty restartedEmpty',
     {},
-    "has no data on n1, n2, n3, where 'identity' prints nothing",
+    "has no data on n1, n2, n3, where its 'identity' command prints nothing",
   ],
-  ['restartedEmpty restartedEmpty stopped', {}, "has no data on n1, n2, where 'identity' prints nothing"],
-  ['restartedEmpty restartedEmpty unread', {}, "has no data on n1, n2, where 'identity' prints nothing"],
-  ['up up halfRestored', {}, 'is half restored'],
+  [
+    'restartedEmpty restartedEmpty stopped',
+    {},
+    "has no data on n1, n2, where its 'identity' command prints nothing",
+  ],
+  [
+    'restartedEmpty restartedEmpty unread',
+    {},
+    "has no data on n1, n2, where its 'identity' command prints nothing",
+  ],
+  ['up up halfRestored', {}, 'is only partly restored'],
 ])('tells whether the members %s with %j lack their data', (states, commands, why) => {
   expect(explainMissingServiceData(...observe(states, commands))).toBe(why)
 })

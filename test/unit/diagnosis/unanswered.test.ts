@@ -119,9 +119,9 @@ it('accepts only the query and the host that are named', () => {
 it('names host, query and error, and warns once for each host', () => {
   const findings = check(volumes, 'volume.uses@m1 a@w1 a@w1 b@w1 c@w1 a@w2 b@w2 c@w2 d@w2', [deploy])
   expect(findings.map(({ code, message }) => `${code} ${message}`)).toEqual([
-    'RB1151 cannot tell whether this plan would lose data or a quorum: m1 was asked twice for volume.uses, and it timed out',
-    'RB1152 w1 was asked twice for a, b, c, and it timed out',
-    'RB1152 w2 was asked twice for a, b, c and others, and it timed out',
+    'RB1151 cannot tell whether this plan would lose data or a quorum: m1 was queried twice for volume.uses, and it timed out',
+    'RB1152 w1 was queried twice for a, b, c, and it timed out',
+    'RB1152 w2 was queried twice for a, b, c and others, and it timed out',
   ])
-  expect(findings[0]?.help).toMatch(/^look at the load.*query: volume.uses, host: m1/)
+  expect(findings[0]?.help).toMatch(/^check the load.*query: volume.uses, host: m1/)
 })

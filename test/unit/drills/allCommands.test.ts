@@ -160,10 +160,10 @@ describe('the commands of drills', () => {
     left(whole.indexOf('"phase-ended"'))
     expect(drillStatus({ drillsDir: cut }, listening)).toBe(exits.unsteady)
     expect(takeOutput()).toContain('a fault may be active')
-    expect(told).toMatch(/journal\.jsonl: the last record was cut short \(\d+ bytes\) and is left out\n/)
+    expect(told).toMatch(/journal\.jsonl: the last record is truncated \(\d+ bytes\) and is ignored\n/)
     drillReportCommand({ ...report, drillsDir: cut }, io)
     expect(takeOutput()).toMatch(
-      /- the journal is incomplete: the last record was cut short[^]*- phase fault has no recorded end: its faults may still be active/,
+      /- the journal is incomplete: the last record is truncated[^]*- phase fault has no recorded end: its faults may still be active/,
     )
     left(10)
     expect(() => drillReportCommand({ ...report, drillsDir: cut }, io)).toThrow('there is nothing to report')

@@ -127,6 +127,6 @@ describe.skipIf(noSshd !== undefined)('keys of a real OpenSSH server and its use
     const pins = { [two.host.name]: observed }
     expect(await (await open({ knownHosts: lines.join(''), pins }, {}, two)).hostKey?.()).toBe(observed)
     const other = await why(open({ pins }, {}, two))
-    expect(other.message).toContain('a key of another kind, ssh-rsa')
+    expect(other.message).toContain('a key of another type, ssh-rsa')
   })
 })

@@ -103,7 +103,7 @@ test('nobody there, no SSH there, silence there: three different errors', async 
   const late = await failure(connectSsh(optionsFor(served, { connectTimeoutSeconds: 0.2 }))(at(address.port)))
   expect([late.reason, late.message]).toEqual([
     'timeout',
-    expect.stringContaining('did not finish its greeting within 0.2 s'),
+    expect.stringContaining('did not finish sending its banner within 0.2 s'),
   ])
 })
 

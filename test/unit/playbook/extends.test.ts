@@ -121,7 +121,7 @@ describe('a problem', () => {
     [{}, "envs/staging.yml:1 RB0250 the base 'base.yml' is not there"],
     [
       { 'base.yml': '- a\n' },
-      "envs/staging.yml:1 RB0250 the base 'base.yml' is not a map of a playbook's keys",
+      "envs/staging.yml:1 RB0250 the base 'base.yml' is not a YAML map of playbook keys",
     ],
     [
       { 'base.yml': Buffer.from('a: \xe4\n', 'latin1') },

@@ -18,12 +18,12 @@ async function findHelp(from: string, to: string, codes: RegExp): Promise<readon
 }
 
 it.each([
-  ['user: ops', 'sudo: true', "did you mean 'nopasswd'? It may be: none, nopasswd, password"],
-  ['user: ops', 'sudo: yes', "did you mean 'nopasswd'? It may be: none, nopasswd, password"],
-  ['user: ops', 'sudo: false', "did you mean 'none'? It may be: none, nopasswd, password"],
+  ['user: ops', 'sudo: true', "did you mean 'nopasswd'? Allowed values: none, nopasswd, password"],
+  ['user: ops', 'sudo: yes', "did you mean 'nopasswd'? Allowed values: none, nopasswd, password"],
+  ['user: ops', 'sudo: false', "did you mean 'none'? Allowed values: none, nopasswd, password"],
   ['user: ops', 'sudo: 1', 'it may be: none, nopasswd, password'],
   ['user: ops', 'sudo: [nopasswd]', 'it may be: none, nopasswd, password'],
-  ['user: ops', 'hostKeys: false', "did you mean 'accept-new'? It may be: strict, accept-new"],
+  ['user: ops', 'hostKeys: false', "did you mean 'accept-new'? Allowed values: strict, accept-new"],
   ['user: ops', "port: '70000'", /^write a whole number from 1 to 65535/],
   ['user: ops', "port: '2222'", 'write it without quotes: 2222'],
   ['user: ops', 'user: 1000', "quote it: '1000'"],

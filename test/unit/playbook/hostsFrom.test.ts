@@ -165,7 +165,7 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
     [{ w1: 'ghp_MADEUPMADEUPMADEUP' }, "'a.w1.address' looks like a token or a password"],
     [{ w1: `SWMTKN-1-${'madeup'.repeat(12)}` }, "'a.w1.address' looks like a token or a password"],
     [{ w1: { address: { v4: '198.51.100.1' } } }, "'a.w1.address' cannot be a list or a map"],
-    [{ w1: ['198.51.100.1', '10.0.0.1'] }, "'a.w1' has 2 addresses, and needs one"],
+    [{ w1: ['198.51.100.1', '10.0.0.1'] }, "'a.w1' has 2 addresses, but must have exactly one"],
     [SECRET, "'a' is neither a map of hosts, nor IP addresses or DNS names"],
     [['198.51.100.1', SECRET], "'a' is neither a map of hosts, nor IP addresses or DNS names"],
     [['198.51.100.1', null], "'a.1.address' is missing"],
@@ -181,7 +181,7 @@ dtr: { version: 2.7.6, externalUrl: https://dtr.example.com, replicas: [${replic
 
   it.each([
     [{ a: { w1: 'x' }, b: { w1: 'y' } }, "'b.w1' differs from 'w1' in another output"],
-    [{ a: { w1: 'x' }, b: { a: 'y' } }, "'a' has the name of a host"],
+    [{ a: { w1: 'x' }, b: { a: 'y' } }, "'a' is also the name of a host"],
   ])('refuses two meanings of a name in %j', (outputs, message) => {
     expect(load(toOutputs(outputs), 'outputs: [a, b]').output).toEqual([
       `3 RB0246 in 'hosts.json', ${message}`,

@@ -20,11 +20,11 @@ it.each([
 })
 
 it.each([
-  ['MRS 2.9: 2027-03-24', "'MRS 2.9' is no line of a product", "did you mean 'MSR'?"],
-  ['constructor 2.9: 2027-03-24', 'is no line of a product', 'products: UCP, MKE'],
-  ['"2.9": 2027-03-24', "'2.9' is no line of a product", "as in 'MSR 2.9'"],
-  ['MSR 2.9.18: 2027-03-24', 'is no line of a product', "as in 'MSR 2.9'"],
-  ['MSR 2.9: 2027-02-30', 'there is no day 2027-02-30', '2027-03-24'],
+  ['MRS 2.9: 2027-03-24', "'MRS 2.9' is not a product's release series", "did you mean 'MSR'?"],
+  ['constructor 2.9: 2027-03-24', "is not a product's release series", 'products: UCP, MKE'],
+  ['"2.9": 2027-03-24', "'2.9' is not a product's release series", "as in 'MSR 2.9'"],
+  ['MSR 2.9.18: 2027-03-24', "is not a product's release series", "as in 'MSR 2.9'"],
+  ['MSR 2.9: 2027-02-30', '2027-02-30 is not a valid date', '2027-03-24'],
   ['MSR 2.9: 24.3.2027', "an invalid format: '24.3.2027'", '2027-03-24'],
   ['MSR 2.9: 2027-13-01', 'an invalid format', '2027-03-24'],
 ])('says of %s what is wrong, once', (text, message, help) => {

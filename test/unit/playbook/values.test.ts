@@ -91,7 +91,7 @@ describe('values', () => {
 
   it('that --set names and nobody has are refused, with the nearest name', () => {
     expect(listDiagnostics('vars: { release: r1 }\n', 'relase=r2')).toEqual([
-      "site/toy.yml:8:1 RB0223 --set relase: no value has that name; did you mean 'release'?",
+      "site/toy.yml:8:1 RB0223 --set relase: no variable has that name; did you mean 'release'?",
     ])
   })
 

@@ -56,7 +56,7 @@ const read = (text: string) => readPlaybook(text, 'x.yml', () => 'missing', chec
 describe('what cannot be seen', () => {
   it.each([
     // To other tools the second line is 'hosts' and no comment.
-    ['a carriage return alone', 'name: x # east\rhosts: {}\n', /save the file with LF line ends/],
+    ['a carriage return alone', 'name: x # east\rhosts: {}\n', /save the file with LF line endings/],
     ['a no-break space after a key', 'name:\u00A0x\nhosts: y\n', /no-break or invisible space/],
   ])('%s is named', (_, text, help) => {
     const [first] = parseYaml(text).problems
@@ -72,7 +72,7 @@ describe('an expression without quotes', () => {
   ])('is named where brackets are: %j', (text, words) => {
     const { problems } = parseYaml(text)
     expect(problems).toMatchObject([
-      { code: 'RB0106', message: `invalid YAML: '${words}' needs quotes, as it stands in brackets` },
+      { code: 'RB0106', message: `invalid YAML: '${words}' needs quotes, because it is inside brackets` },
     ])
     expect(problems[0]?.help).toBe(`write "${words}"`)
     expect(parseNonPlaybookYaml(text)).toMatchObject({ line: 1, message: problems[0]?.message })

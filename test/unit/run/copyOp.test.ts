@@ -100,7 +100,7 @@ describe('copying images as an op', () => {
         signal?.addEventListener('abort', () => reject(new Error('aborted')))
         stop.abort()
       })
-    expect((await done(waiting, stop)).failure).toMatchObject({ detail: 'stopped while images were copied' })
+    expect((await done(waiting, stop)).failure).toMatchObject({ detail: 'stopped while copying images' })
 
     const slow: CopyImages = (_, { signal, onState } = {}) => {
       for (let i = 0; i < 3; i++)

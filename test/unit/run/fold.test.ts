@@ -25,34 +25,42 @@ const s = (...happenings: readonly UntimedEvent[]): StepRun | undefined => after
 
 describe('an order that cannot be', () => {
   it.each<[string, readonly UntimedEvent[], string]>([
-    ['another plan', [{ ...begin, plan: 'other' }], 'another plan'],
+    ['another plan', [{ ...begin, plan: 'other' }], 'is for plan other'],
     [
       'a step the plan does not have',
       [begin, { kind: 'step-started', step: 'x', attempt: 1 }],
       'not a step of this plan',
     ],
-    ['an op of a step that has not begun', [begin, opStarted()], 'the step is waiting'],
+    ['an op of a step that has not begun', [begin, opStarted()], 'step s is waiting'],
     [
       'output of a step that is done',
       [begin, done, { kind: 'output', step: 's', host: 'a', stream: 'out', line: '' }],
-      'the step is done',
+      'step s is done',
     ],
-    ['a step done twice', [begin, done, done], 'the step is done'],
-    ['a step begun after it was done', [begin, done, started()], 'the step is done'],
+    ['a step done twice', [begin, done, done], 'step s is done'],
+    ['a step begun after it was done', [begin, done, started()], 'step s is done'],
     [
       'a failed step begun again in the same part',
       [begin, started(), failed(exit), started(2)],
-      'the step is failed',
+      'step s is failed',
     ],
-    ['an op that ended and had not begun', [begin, started(), opEnded()], 'had not begun'],
-    ['an op that ended twice', [begin, started(), opStarted(), opEnded(), opEnded()], 'had not begun'],
-    ['another op than the one that began', [begin, started(), opStarted(0), opEnded(1)], 'had not begun'],
-    ['two ops at once', [begin, started(), opStarted(0), opStarted(1)], 'while op 0 is open'],
+    ['an op that ended and had not begun', [begin, started(), opEnded()], 'without having started'],
+    [
+      'an op that ended twice',
+      [begin, started(), opStarted(), opEnded(), opEnded()],
+      'without having started',
+    ],
+    [
+      'another op than the one that began',
+      [begin, started(), opStarted(0), opEnded(1)],
+      'without having started',
+    ],
+    ['two ops at once', [begin, started(), opStarted(0), opStarted(1)], 'before command 0 had finished'],
     ['a first attempt that is the second', [begin, started(2)], 'cannot follow attempt 0'],
     ['the same attempt twice', [begin, started(), started()], 'cannot follow attempt 1'],
     ['an attempt left out', [begin, started(), started(3)], 'cannot follow attempt 1'],
-    ['anything after the end', [begin, ended, started()], 'cannot follow the end'],
-    ['two ends', [begin, ended, ended], 'cannot follow the end'],
+    ['anything after the end', [begin, ended, started()], 'after the end of the run'],
+    ['two ends', [begin, ended, ended], 'after the end of the run'],
     [
       'an answer to a step that has not begun',
       [begin, { kind: 'answered', step: 's', op: 0, by: '', answer: true }],
@@ -207,6 +215,6 @@ describe('steps sent to their host together', () => {
     ['after they began', [begin, started(), sent]],
     ['back without having gone', [begin, back]],
   ])('cannot go %s', (_, happenings) => {
-    expect(() => after(...happenings)).toThrow(/sent in a sequence|cannot follow|is not valid while/)
+    expect(() => after(...happenings)).toThrow(/sent in a batch|cannot follow|is not valid while/)
   })
 })

@@ -17,10 +17,10 @@ it('passes on exactly the bytes that were asked for, or fails', async () => {
   await expect(openFileThatSends('abcd').read(0, 3)[Symbol.asyncIterator]().next()).rejects.toThrow(
     'more than',
   )
-  await expect(text(openFileThatSends('ab').read(0, 3))).rejects.toThrow('it has shrunk')
+  await expect(text(openFileThatSends('ab').read(0, 3))).rejects.toThrow('the file shrank')
 })
 
 it('takes no other text for a size or a digest', async () => {
-  await expect(openFileThatSends('-1\n').size()).rejects.toThrow('was expected')
-  await expect(openFileThatSends('there').sha256(1)).rejects.toThrow('was expected')
+  await expect(openFileThatSends('-1\n').size()).rejects.toThrow('expected a size or digest')
+  await expect(openFileThatSends('there').sha256(1)).rejects.toThrow('expected a size or digest')
 })

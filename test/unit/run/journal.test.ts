@@ -161,7 +161,7 @@ describe('writing', () => {
     // As who types `drill resume` beside a drill that goes on, and then is told that it does.
     openJournal(file, past).close()
     const late = openJournal(file, past)
-    expect(() => late.append(first)).toThrow('somebody else has written')
+    expect(() => late.append(first)).toThrow('another process has written')
     live.append(first)
     live.close()
     expect(readJournal(file).events).toEqual([...events, first])

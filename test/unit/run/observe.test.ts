@@ -136,7 +136,7 @@ describe('observe', () => {
     expect(a.calls).toEqual([])
   })
   it.each([
-    ['a fact nobody knows', [ref('a', 'web.nothing')], 'no fact is called web.nothing'],
+    ['a fact nobody knows', [ref('a', 'web.nothing')], 'there is no host query named web.nothing'],
     ['a host nobody knows', [ref('z')], 'no host is called z'],
   ])('throws for %s, which is a mistake in the catalog', async (_, refs, message) => {
     await expect(observe({ a: scripted() }, refs)).rejects.toThrow(message)
@@ -156,7 +156,7 @@ describe('observe', () => {
   it('throws for a question that hangs on another fact, which hangs on one itself', async () => {
     const hanging: Fact = { ...member, probe: () => ({ argv: ['web', { fact: ref('a'), pick: 'x' }] }) }
     await expect(observe({ a: scripted() }, [ref('a')], new Map([[hanging.name, hanging]]))).rejects.toThrow(
-      'may not depend on another fact',
+      'must not depend on the result of another query',
     )
   })
 })

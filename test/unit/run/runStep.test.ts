@@ -165,7 +165,8 @@ describe('before anything is done', () => {
       state: 'failed',
       failure: {
         why: 'unobservable',
-        detail: "web.token on a gave no value for 'token': its answer is secret and was not as expected",
+        detail:
+          "web.token on a gave no value for 'token': the query's output was unexpected, and is hidden because it is secret",
       },
     })
   })

@@ -8,5 +8,5 @@ const track = () => new SequenceTracker([join('a', [])], () => 0, context as nev
 it.each(['already', 'done'] as const)("a host's '%s' does not count if the parser sees no goal", report => {
   const tracker = track()
   tracker.listener[report](0, [])
-  expect(() => tracker.stop()).toThrow('its parser does not')
+  expect(() => tracker.stop()).toThrow('failed when runbook parsed')
 })

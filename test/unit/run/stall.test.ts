@@ -11,7 +11,10 @@ import { withStallLimit } from '../../../src/run/stall.ts'
 import { type Bytes, type Store, type StoreWatcher, streamText } from '../../../src/run/store.ts'
 
 const LIMIT_SECONDS = 1
-const CUT_OFF = { message: 'a was cut off: nothing was read or sent for 1 s', mayBeDone: false }
+const CUT_OFF = {
+  message: 'the transfer of a was stopped: nothing was read or sent for 1 s',
+  mayBeDone: false,
+}
 const never = new Promise<never>(() => undefined)
 
 /** Uploads the bytes, while their command writes `line` to standard error ten times a second. */

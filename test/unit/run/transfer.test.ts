@@ -210,7 +210,7 @@ it('stores no file of which the host gives only the beginning', async () => {
   const { texts, session, run } = createTransferStage(Buffer.alloc(0))
   session.read = () => Promise.resolve({ size: 9, bytes: Buffer.alloc(5) })
   await expect(run({ keep: '/spool/a.tar', as: 'set/b.tar' })).rejects.toMatchObject({
-    failure: { detail: expect.stringContaining('ends before its end') as string },
+    failure: { detail: expect.stringContaining('ended before its full size was read') as string },
   })
   expect(texts.has('set/b.tar.record.json')).toBe(false)
 })

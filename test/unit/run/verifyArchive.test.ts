@@ -18,10 +18,10 @@ function verify(text: string, known: StoredRecord | undefined, criteria: object,
 
 it.each<[string, Partial<ArchiveCriteria>, string[]]>([
   ['a\nb\n', { atLeast: 2, entries: ['a', 'b'] }, []],
-  ['a\nb\n', { atLeast: 3 }, ['file has 2 files, and at least 3 belong in it']],
-  ['a\nb\n', { entries: ['a', 'c'] }, ['file has no file like c']],
-  ['{"a":"b"}', { form: 'json', entries: ['a', 'b'] }, ['file has no file like b']],
-  ['null', { form: 'json', entries: ['a'] }, ['file has no file like a']],
+  ['a\nb\n', { atLeast: 3 }, ['file has 2 files, but should have at least 3']],
+  ['a\nb\n', { entries: ['a', 'c'] }, ['file has no file that matches c']],
+  ['{"a":"b"}', { form: 'json', entries: ['a', 'b'] }, ['file has no file that matches b']],
+  ['null', { form: 'json', entries: ['a'] }, ['file has no file that matches a']],
   ['{"a":', { form: 'json' }, ['file is corrupt: it is not valid JSON']],
 ])('checks %j against %j although its checksum is right', async (text, criteria, wrong) => {
   expect(await verify(text, recordOf(text), criteria)).toMatchObject({ wrong })

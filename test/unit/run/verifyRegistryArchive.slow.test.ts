@@ -63,9 +63,9 @@ it('names the tags that nobody could pull, and what they lack', async () => {
   const { wrong } = await observe()
   expect(wrong).toHaveLength(1)
   for (const words of [
-    `team/app:1 lacks sha256:${hex('gone')}`,
-    `team/app:all lacks sha256:${hex('gone')}`,
-    `b:2 lacks sha256:${hex('nothing')}`,
+    `team/app:1 is missing sha256:${hex('gone')}`,
+    `team/app:all is missing sha256:${hex('gone')}`,
+    `b:2 is missing sha256:${hex('nothing')}`,
   ])
     expect(wrong[0]).toContain(words)
 })
@@ -74,14 +74,14 @@ it('takes tags as they were of which the registry itself lacked a part', async (
   manifest('team/app', { layers: [named('gone')] }, '1')
   manifest('team/app', { layers: [named('lost')] }, '2')
   write('v2/repositories/incomplete', 'v2/repositories/team/app/_manifests/tags/1\n')
-  expect((await observe()).wrong[0]).toMatch(/^nobody could pull team\/app:2 lacks sha256:\w+:/)
+  expect((await observe()).wrong[0]).toMatch(/could not be pulled: team\/app:2 is missing sha256:\w+;/)
 })
 
 it('does not take a manifest of another repository for its own', async () => {
   blob('config')
   const text = manifest('a', { config: named('config') }, '1')
   write('v2/repositories/b/_manifests/tags/1/current/link', named(text).digest)
-  expect((await observe()).wrong[0]).toMatch(/pull b:1 lacks sha256:\w+:/)
+  expect((await observe()).wrong[0]).toMatch(/pulled: b:1 is missing sha256:\w+;/)
 })
 
 it.each(['', '{"layers": [', 'null', '{"layers": [null]}'])(

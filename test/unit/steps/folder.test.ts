@@ -85,7 +85,7 @@ describe('a folder beside the playbook', () => {
       load(file).diagnostics.map(({ code, message }) => `${code} ${message}`)
     expect(listDiagnostics('{ path: /srv, source: none }')).toEqual(["RB0228 folder 'none' is empty"])
     expect(listDiagnostics('{ path: /srv, source: site, validate: { argv: [test] } }')).toEqual([
-      "RB0228 'site' is a folder, which does not go with 'validate'",
+      "RB0228 'site' is a folder, so it cannot be used with 'validate'",
     ])
   })
 

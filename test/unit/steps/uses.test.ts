@@ -121,7 +121,7 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
     [
       'steps: [{ uses: a.yml }]\n',
       { 'a.yml': 'steps: [{ uses: b.yml }]\n', 'b.yml': 'steps: [{ uses: a.yml }]\n' },
-      ['b.yml:1:17 RB0225 a.yml uses b.yml, which uses a.yml; let one of them do without the other'],
+      ["b.yml:1:17 RB0225 a.yml uses b.yml, which uses a.yml; break the cycle: remove one of these 'uses'"],
     ],
     [
       'steps: [{ uses: a.yml }]\n',

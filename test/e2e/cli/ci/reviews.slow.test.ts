@@ -367,6 +367,6 @@ it('rules that need no signature need no people', () => {
 it('reads a list without pages once, and refuses one without an end', async () => {
   expect(await Array.fromAsync(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
   await expect(Array.fromAsync(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow(
-    'not read to its end',
+    'not read completely',
   )
 })

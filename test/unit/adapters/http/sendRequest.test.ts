@@ -73,7 +73,7 @@ it('tells a request that never left from one without a complete answer', async (
   })
   expect(await send(`http://${base}/drop`)).toMatchObject({ wasSent: true })
   expect(await send(`http://${base}/hang`, { timeoutSeconds: 0.5 })).toMatchObject({
-    problem: '0.5 s have passed',
+    problem: 'timed out after 0.5 s',
   })
   expect(await send(`https://${base}/`)).toMatchObject({ wasSent: false })
   expect(await send(`http://${base}/`, { headers: { A: 'b\r\nC: d' } })).toMatchObject({ wasSent: false })

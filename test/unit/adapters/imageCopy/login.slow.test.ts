@@ -130,7 +130,7 @@ describe.skipIf(missing !== undefined)('a registry with tokens and an API of its
     const done = await copyImages(there())
     expect(done).toMatchObject({ images: 3, copied: 1, compared: 1 })
     expect(done.broken).toEqual([
-      { image: 'team/app:broken', why: expect.stringContaining('does not have its layer') as string },
+      { image: 'team/app:broken', why: expect.stringContaining("is missing the image's layer") as string },
     ])
     expect(done.failed).toEqual([
       { image: 'team/web:refused', why: expect.stringContaining('403') as string },

@@ -85,7 +85,7 @@ const quirks: readonly Quirk[] = [
     side: 'into',
     habit: playGitea,
     repository: 'team/cases',
-    result: failsWith(/takes this tag and \w+ for the same/),
+    result: failsWith(/treats this tag and \w+ as the same/),
   },
   {
     what: 'a registry offers several schemes, and leaves out quotes',

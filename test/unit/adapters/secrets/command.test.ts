@@ -33,7 +33,7 @@ describe('cmd:', () => {
     expect(read('mine', { RUNBOOK_SECRET_COMMANDS: 'other, mine' })).toEqual({ value: folder })
   })
   it('says why there is none, and never what was printed', () => {
-    expect(read('op read x')).toEqual({ error: "'op' ended with 6: not signed in" })
+    expect(read('op read x')).toEqual({ error: "'op' exited with 6: not signed in" })
     expect(read('vault read')).toEqual({ error: "'vault' printed nothing" })
     expect(read('gopass show x')).toEqual({ error: "there is no program 'gopass' on this machine" })
     expect(read(`pass 'open`)).toEqual({ error: 'a quote is not closed' })

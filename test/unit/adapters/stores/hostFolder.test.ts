@@ -37,5 +37,5 @@ it('fails if the host cannot write, list or remove, or gives only a part of a fi
   await expect.soft(failing.put('a/b', streamText('x'))).rejects.toThrow('could not be written')
   await expect.soft(failing.folders()).rejects.toThrow('cannot be listed')
   await expect.soft(failing.remove('a')).rejects.toThrow('could not be removed')
-  await expect.soft(failing.text('a/b')).rejects.toThrow('ends before its end')
+  await expect.soft(failing.text('a/b')).rejects.toThrow('ended before its full size was read')
 })

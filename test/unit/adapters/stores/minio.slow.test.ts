@@ -140,7 +140,7 @@ describe.skipIf(missing !== undefined)('a bucket of MinIO with Object Lock and a
   it.each([
     [{ ca: undefined }, '`ca: FILE`'],
     [{ secretKey: { secret: 'wrong' } }, "'secretKey' does not belong"],
-    [{ bucket: 'typo' }, 'creates no bucket'],
+    [{ bucket: 'typo' }, 'does not create buckets'],
   ])('says what to do about %o', async (more, help) => {
     await expect(open(more).text('a/set.json')).rejects.toHaveProperty('help', expect.stringContaining(help))
   })

@@ -198,7 +198,9 @@ it.each([
 it('fails and aborts an upload whose completion reports an error with status 200', async () => {
   const store = await open([])
   forced = [/^POST .*uploadId=/, 200, 'InvalidPart']
-  await expect(store.put('set/big.tar', of(big.subarray(0, 9 * MIB)))).rejects.toThrow('not put together')
+  await expect(store.put('set/big.tar', of(big.subarray(0, 9 * MIB)))).rejects.toThrow(
+    'upload was not completed',
+  )
   expect(asked.at(-1)).toMatch(/^DELETE .*uploadId=/)
 })
 
@@ -233,8 +235,8 @@ it.each([
   ['the same token', () => formatPage(['a/x'], formatToken('t')), 'incomplete'],
   ['new tokens for the same page', () => formatPage(['a/x'], formatToken(pageCount++)), 'incomplete'],
   ['half a page', () => formatPage(['a/x'], '').slice(0, -5), 'incomplete'],
-  ['a web page', () => '<!DOCTYPE html><html><title>Console</title></html>', 'not an answer of S3'],
-  ['nothing', () => '', 'not an answer of S3'],
+  ['a web page', () => '<!DOCTYPE html><html><title>Console</title></html>', 'not an S3 response'],
+  ['nothing', () => '', 'not an S3 response'],
 ])('fails a listing and a removal if the store keeps answering with %s', async (_, answer, reason) => {
   const store = await open([])
   answerInstead = answer

@@ -31,7 +31,7 @@ async function listFlaws(sha256: string): Promise<readonly string[]> {
 
 it('takes a backup set for incomplete if a single archive differs from its verified checksum', async () => {
   expect(await listFlaws(verified)).toEqual([])
-  expect(await listFlaws(other)).toEqual(['it was never read back whole: SHA256SUMS names other files'])
+  expect(await listFlaws(other)).toEqual(['it was never fully verified: SHA256SUMS lists different files'])
 })
 
 /** A store of 160 backup sets that counts its reads. Reading `brokenFile` fails. */

@@ -220,7 +220,7 @@ describe.each(SHELLS)('under %s', (name, command) => {
     const options = { job: newJob(), timeoutMs: 1000, renewsTimeout: true, onLine: () => undefined }
     const exit = await session.exec(sh(`${moves}; while :; do sleep 1; done`), options)
     expect([exit.stdout, exit.timedOut]).toEqual(['moved\n', true])
-    expect(exit.stderr).toContain('hardly any data for 1 s')
+    expect(exit.stderr).toContain('almost no data for 1 s')
   })
 
   test('the time limit stops the whole group, also what ignores TERM', async () => {

@@ -239,7 +239,7 @@ describe.skipIf(noSshd !== undefined)("this machine's ssh as the transport", () 
     const nobody = await why(open({}, { port: 1 }))
     expect([nobody.reason, nobody.message]).toEqual(['connect', expect.stringContaining('refused')])
     const none = await why(open({ openssh: { program: '/no/ssh' } }))
-    expect(none.message).toContain('there is no "/no/ssh"')
+    expect(none.message).toContain('"/no/ssh" was not found')
   })
 
   const root = userInfo().uid === 0

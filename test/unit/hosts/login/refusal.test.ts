@@ -58,7 +58,7 @@ Connection closed by 192.0.2.1 port 22
   const exit = { host: 'm1', where: 'm1', code: 255, late: false, log: output, stderr, seconds: 5 }
   const failed = explainMasterFailure(exit)
   expect(failed.message).toMatch(/during the login: .*the server said: "Your account has expired/)
-  expect(failed.help).toContain('an account that has expired')
+  expect(failed.help).toContain('an expired or locked account')
 })
 
 test('a server whose algorithms this transport does not know: the other transport does', async () => {

@@ -49,7 +49,7 @@ describe.each(SHELLS)('big files under %s', (name, command) => {
     expect([output.readableLength, ended?.code, ended?.stderr]).toEqual([
       14,
       undefined,
-      'no data has come for 1 s',
+      'no data was received for 1 s',
     ])
   })
 

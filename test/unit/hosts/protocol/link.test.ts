@@ -20,7 +20,7 @@ test('a host that lets us in and then hangs until the line is given up is not sa
     refused: output => new Unreachable('m1', 'connect', `no shell: ${output}`, ''),
   })
   const error = await failure(link.use(() => Promise.resolve('never')))
-  expect(error.message).toBe('no shell: it says nothing after the login')
+  expect(error.message).toBe('no shell: it prints nothing after the login')
   expect(connections).toBe(2)
 })
 

@@ -113,8 +113,8 @@ test('a job that goes on is followed from where its output was, without being se
 })
 
 test.each([
-  [['wait'], undefined, 'the host knows no such command'],
-  [['gone'], undefined, 'gone without an exit code'],
+  [['wait'], undefined, 'the host has no record of the command'],
+  [['gone'], undefined, 'ended without an exit code'],
   [['rc', '3'], 3, ''],
 ] as const)('a job that may only be asked about is never begun: %j', async (answer, code, output) => {
   const script = scripted(['lost', answer])
@@ -193,7 +193,7 @@ test('so it is where this machine slept while the host was started anew', async 
 })
 
 test.each([
-  ['0', 126, 'will not any more', []],
+  ['0', 126, 'it was cancelled', []],
   ['1', 3, '', [['probe'], ['job', 'follow']]],
 ] as const)(
   'a command that does not begin for a minute never does: calling it off ends with %s',

@@ -8,7 +8,7 @@ docker:
 ucp:
   version: 3.2.6
   managers: [m1]
-  version: 3.2.7  # ! RB0109 first on line 9
+  version: 3.2.7  # ! RB0109 first is on line 9
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
   version: 2.7.6

@@ -1,2 +1,2 @@
-extends: extends-itself.yml # ! RB0250 break the circle
+extends: extends-itself.yml # ! RB0250 break the cycle
 name: staging

@@ -29,4 +29,4 @@ loadBalancer:
   ucp: { name: ucp.example.com, port: 8443 }
   dtr: { name: dtr.example.com }
 absent:
-  nodes: [m2]  # ! RB0214 here or there
+  nodes: [m2]  # ! RB0214 one of the two places

@@ -1,2 +1,2 @@
 # with base
-hostsFrom: { file: ../../../support/fixtures/hostsFrom/token.json, outputs: [a] }  # ! RB0135 plans show addresses
+hostsFrom: { file: ../../../support/fixtures/hostsFrom/token.json, outputs: [a] }  # ! RB0135 addresses are shown in plans

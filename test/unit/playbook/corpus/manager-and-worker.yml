@@ -11,7 +11,7 @@ hosts:
 ucp:
   version: 3.2.6
   managers: [m1, m2, m3]
-  workers: [w1, m2]  # ! RB0212 one of the two
+  workers: [w1, m2]  # ! RB0212 as a manager or as a worker
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
   version: 2.7.6

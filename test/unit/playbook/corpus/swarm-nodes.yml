@@ -9,6 +9,6 @@ docker:
   version: '20.10'
 swarm:
   managers: [m1, m2]  # ! RB0321 use 3 managers
-  workers: [w1, m2]  # ! RB0212 one of the two
+  workers: [w1, m2]  # ! RB0212 as a manager or as a worker
   nodes:
     w2: { labels: { disk: ssd } }  # ! RB0244 nor a worker of this swarm

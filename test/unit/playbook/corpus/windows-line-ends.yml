@@ -5,6 +5,6 @@ docker: { version: '19.03' }
 steps:
   - name: Put script
     file:
-      source: files/windows.sh # ! RB0219 'files/windows.sh' has Windows line ends
+      source: files/windows.sh # ! RB0219 'files/windows.sh' has Windows line endings
       path: /usr/local/bin/run.sh
       mode: '0755'

@@ -273,7 +273,7 @@ describe('the status of the registry', () => {
   it('names the members that run with another secret', async () => {
     const begun = await applyEdited(newSecret, whole, until('registry.member@r1'))
     const { rows } = await statusOf(newSecret, begun)
-    expect(rows.filter(row => row.detail.includes('another secret')).map(row => row.host)).toEqual([
+    expect(rows.filter(row => row.detail.includes('secret differs')).map(row => row.host)).toEqual([
       'r2',
       'r3',
     ])

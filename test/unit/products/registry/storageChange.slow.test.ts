@@ -66,7 +66,7 @@ describe('a storage that was copied by hand', () => {
     const simulation = copyByHand()
     setSimulatedStore(simulation, old, { ...getSimulatedStore(simulation, old), down: true })
     expect(await listRefusals(onNewExport, simulation)).toEqual([
-      expect.stringMatching(/^RB1057 .* fails, and the playbook names/),
+      expect.stringMatching(/^RB1057 .* is failing, and the playbook now names/),
     ])
   })
 

@@ -5,7 +5,7 @@ import { buildResticCommand, formatTags } from '../../../../src/products/restic/
 const ours = { set: 'one', cluster: 'shop', swarm: { clusterId: 'ours' } }
 
 it.each([{ set: 'two' }, { cluster: 'other' }, { swarm: { clusterId: 'theirs' } }])(
-  'a backup set with %j has other tags, so that pruning spares its snapshots',
+  'a backup with %j has other tags, so that pruning spares its snapshots',
   difference => {
     expect(formatTags({ ...ours, ...difference } as BackupSet)).not.toBe(formatTags(ours as BackupSet))
   },

@@ -40,7 +40,7 @@ describe('a swarm without UCP, as status tells it', () => {
     const lost = await readActual(off(await standing(plainSwarm()), 'm2', 'm3'))
     expect(lost.health).toMatchObject({ state: 'lost' })
     expect(lost.remedies).toContain('recover swarm-quorum-loss')
-    expect(lost.rows[0]).toMatchObject({ host: 'm1', state: 'degraded', detail: 'sees no leader' })
+    expect(lost.rows[0]).toMatchObject({ host: 'm1', state: 'degraded', detail: 'sees no swarm leader' })
   })
 
   it('is drained without a word where the playbook says so', async () => {

@@ -252,7 +252,7 @@ describe('adopt', () => {
       adoptCluster({ ...seed, admin }, looking(setup.simulation, setup), io),
     ).rejects.toMatchObject({
       exit: 'usage',
-      message: expect.stringMatching(/no manager of a swarm/) as string,
+      message: expect.stringMatching(/not a swarm manager/) as string,
     })
     expect(Object.keys(plan.hosts)).toContain('d1')
   })

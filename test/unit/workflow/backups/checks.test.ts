@@ -107,7 +107,7 @@ it.each<[string, boolean, string, string | undefined]>([
   ['lacks one tag', true, BOTH_TAGS, ONE_TAG],
   ['has no list of tags', true, BOTH_TAGS, undefined],
   ["cannot read the last sound set's tags", true, 'corrupt', BOTH_TAGS],
-])('after a loss of images, a backup set that %s has a mark: %s', async (_, isMarked, ...inventories) => {
+])('after a loss of images, a backup that %s has a mark: %s', async (_, isMarked, ...inventories) => {
   const { store, files, editManifest } = openSets(2)
   files.set(`${nameSet(0)}/assessment.json`, '{ "format": "runbook.assessment/1", "tags": 2 }')
   files.delete(`${nameSet(1)}/assessment.json`)

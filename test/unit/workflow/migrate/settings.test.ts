@@ -235,7 +235,7 @@ it("follows edits of the file, but does not publish somebody else's repository",
     '! by hand: dev: the Harbor project should be public, but that would also affect repository dev/theirs, which is not in the settings file',
   )
   expect(captured.out).toContain(
-    '! by hand: dev: change bob from guest to maintainer; that would also open dev/theirs',
+    '! by hand: dev: change bob from guest to maintainer; that would also grant access to dev/theirs',
   )
   expect(harbor.list('/projects/dev/webhook/policies')).toMatchObject([
     { enabled: true, targets: [{ address: hook }] },

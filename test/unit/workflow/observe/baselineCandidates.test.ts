@@ -77,7 +77,7 @@ it.each<[string, Cluster, string]>([
   [
     'a host contradicts it',
     { applied: older, answers: [ucpRuns('3.2.6')] },
-    "3.2.6 2.7.6 m1 contradicts it in UCP's version",
+    "3.2.6 2.7.6 UCP's version is different on m1",
   ],
   ['the record fits no playbook', { applied: { ucp: { version: 'none' } } }, '3.2.6 2.7.6'],
   ['a begun change has reached nothing', { applied: older, begun: newer }, '3.2.5 2.7.5'],
