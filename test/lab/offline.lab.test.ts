@@ -95,7 +95,7 @@ docker pull -q ${registry}/admin/offline:1`,
     writePlaybook(lab, directory, options)
     const refused = await runbook(directory, ['apply', 'lab.yml', '--yes'])
     expect(refused.code).toBe(12)
-    expect(refused.err).toContain('bundle/bundle.json is not there')
+    expect(refused.err).toContain('bundle/bundle.json does not exist')
     await call('bundle', 'lab.yml')
     const output = await call('apply', 'lab.yml', '--yes', '--verbose')
     expect(output).toContain(`Load the images of UCP ${ucpVersion}`)

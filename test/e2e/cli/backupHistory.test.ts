@@ -199,13 +199,13 @@ describe('a site that returns after it was replaced', () => {
     await replaceSite()
     await atReturnedSite(async () => {
       keepOneSet()
-      expect(await backUp('stale-1')).toMatch(/warning\[RB0593\] set stale-1 was made by a cluster/)
+      expect(await backUp('stale-1')).toMatch(/warning\[RB0593\] backup stale-1 was made by a cluster/)
       await backUp('stale-2')
       expect(await type('backup list')).toMatch(/^stale-2 .*never the default.* monday /)
     })
     expect(listSets('lost')).toEqual(['monday', 'stale-2'])
     await loseSite(2)
-    expect(await type('repair --yes', 19)).toMatch(/RB0593\] set stale-2 .*--restore monday --yes/)
+    expect(await type('repair --yes', 19)).toMatch(/RB0593\] backup stale-2 .*--restore monday --yes/)
   })
 
   it("does not have its set restored in place of the successor's", async () => {

@@ -78,7 +78,7 @@ const imagesOn = (host: string): readonly string[] =>
   )
 
 it('is refused by name before anything is made: no list, then an archive that is damaged, cut short or of another version', async () => {
-  await expect(applying('site.yml')).rejects.toThrow(/RB0231\n {2}bundle\/bundle\.json is not there/)
+  await expect(applying('site.yml')).rejects.toThrow(/RB0231\n {2}bundle\/bundle\.json does not exist/)
   expect(await bundling('site.yml')).toBe(0)
   expect(out).toMatch(/^bundle: dtr 2\.7\.6, ucp 3\.2\.6; /)
 

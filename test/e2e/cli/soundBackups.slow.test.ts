@@ -136,7 +136,7 @@ describe('a damaged backup set', () => {
     writeFileSync(pathOf(ORDERS), 'short')
     for (const _ of [1, 2]) expect(await run('backup verify')).toMatchObject({ code: 12 })
     const status = await run('status')
-    expect(status.text).toMatch(/AT RISK.*set second is damaged/)
+    expect(status.text).toMatch(/AT RISK.*backup second is damaged/)
     expect(status.next).toEqual(['runbook backup create volumes.yml'])
     expect(await succeed('backup list')).toContain('damaged: second/volume-shop_orders.dump is truncated')
     expect(await succeed('restore --volume uploads --dry-run')).toContain('Restore of backup second')
@@ -192,7 +192,7 @@ describe('a damaged backup set', () => {
     useKey(key)
     execFileSync('truncate', ['-s', '-9', pathOf('backups/second/service-kv.dump')])
     await run('backup verify')
-    expect((await run('status')).text).toContain('set second is damaged')
+    expect((await run('status')).text).toContain('backup second is damaged')
   })
 })
 

@@ -481,7 +481,7 @@ steps:
       }
     }
     const { code, text } = await site.typeLine('runbook resume --from-host e1 site.yml --yes')
-    expect([code, text]).toEqual([12, expect.stringContaining('is of another plan')])
+    expect([code, text]).toEqual([12, expect.stringContaining('run-started event is for plan')])
     expect((await site.type('status')).text).toMatch(/copy of run \S+ on e1 is damaged/)
   })
 

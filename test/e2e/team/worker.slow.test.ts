@@ -73,7 +73,7 @@ schedules: { drift: { drift: ${playbook}, at: '*/20 * * * * *' } }
         `id="${id}"`,
         'no-such-program',
         'Tidy up &lt;b&gt;',
-        'is waiting for approval',
+        'waiting for approval',
         'UCP etcd',
       ])
         expect(html).toContain(text)

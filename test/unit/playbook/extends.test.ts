@@ -118,7 +118,7 @@ describe('a problem', () => {
   })
 
   it.each([
-    [{}, "envs/staging.yml:1 RB0250 the base 'base.yml' is not there"],
+    [{}, "envs/staging.yml:1 RB0250 the base 'base.yml' does not exist"],
     [
       { 'base.yml': '- a\n' },
       "envs/staging.yml:1 RB0250 the base 'base.yml' is not a YAML map of playbook keys",

@@ -130,7 +130,7 @@ describe('an inventory as people save it', () => {
   })
 
   it.each([
-    [undefined, ":0 RB0253 the inventory 'production.yml' is not there"],
+    [undefined, ":0 RB0253 the inventory 'production.yml' does not exist"],
     ['[web]\r\nweb1 ansible_host=192.0.2.1\r\n', ":0 RB0253 'production.yml' is in the INI format"],
     ['all:\n  hosts:\n    web1:\n', ":1 RB0253 'production.yml' has no key 'inventory'"],
     [STEPS, ":1 RB0253 'production.yml' has no key 'inventory'"],

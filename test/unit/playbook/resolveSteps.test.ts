@@ -106,7 +106,7 @@ steps:
       "there is no host or role named 'rock'",
       'rack',
     ],
-    ['steps: [{ name: t, template: { source: y, path: /etc/x } }]', 'RB0204', "'y' is not there", ''],
+    ['steps: [{ name: t, template: { source: y, path: /etc/x } }]', 'RB0204', "'y' does not exist", ''],
     [
       'steps: [{ name: t, file: { source: key.pem, path: /etc/x } }]',
       'RB0205',

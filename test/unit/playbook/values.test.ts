@@ -77,7 +77,7 @@ describe('values', () => {
     ],
     [
       'varsFiles: [no.yml]',
-      "site/toy.yml:8:13 RB0204 file 'no.yml' is not there; paths are relative to the playbook, not to where runbook is started",
+      "site/toy.yml:8:13 RB0204 file 'no.yml' does not exist; paths are relative to the playbook, not to where runbook is started",
     ],
   ])('%s is told with its place', (rest, words) => {
     expect(listDiagnostics(`${rest}\n`)).toEqual([words])

@@ -6,7 +6,7 @@ import type { Bytes } from '../../../src/run/store.ts'
 import { bad, setting } from './scripted.ts'
 
 it.each([
-  ['whose end nobody saw', 'half', undefined, false, 'was cut off'],
+  ['whose end nobody saw', 'half', undefined, false, 'was interrupted'],
   ['that is empty', '', 0, false, 'has printed nothing'],
   ['after a stop request', 'all', 0, true, 'the run was stopped'],
 ])('stores no dump %s', async (_, text, code, isStopped, message) => {

@@ -222,7 +222,7 @@ describe('a group with rescue and always', () => {
       `{ name: ${name}, file: { path: "/srv/${path}", content: x } }`
     expect(
       await told(`  - { name: One, file: { path: /srv/a, content: x }, always: [${file('b')}] }`),
-    ).toEqual([expect.stringContaining("RB0903 'always' is only allowed together with 'steps'")])
+    ).toEqual([expect.stringContaining("RB0903 'always' is allowed only with 'steps'")])
     const nested = `{ name: Inner, steps: [${file('b')}], rescue: [${file('c')}] }`
     expect(await told(`  - { name: Outer, steps: [${file('a')}], always: [${nested}] }`)).toEqual([
       expect.stringContaining("cannot have 'rescue'"),

@@ -37,7 +37,7 @@ describe('a journal that was changed', () => {
       writeFileSync(file, changed)
       if (i === whole.length - 1) {
         // Without its line end the last record is one that was cut short: said, and left out.
-        expect(readJournal(file)).toMatchObject({ note: expect.stringContaining('cut short') as string })
+        expect(readJournal(file)).toMatchObject({ note: expect.stringContaining('is truncated') as string })
         expect(readJournal(file).events).toHaveLength(events.length - 1)
       } else {
         expect(() => readJournal(file), `byte ${i}`).toThrow(/journal\.jsonl:\d+: /)

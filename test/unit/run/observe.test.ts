@@ -137,7 +137,7 @@ describe('observe', () => {
   })
   it.each([
     ['a fact nobody knows', [ref('a', 'web.nothing')], 'there is no host query named web.nothing'],
-    ['a host nobody knows', [ref('z')], 'no host is called z'],
+    ['a host nobody knows', [ref('z')], 'there is no host named z'],
   ])('throws for %s, which is a mistake in the catalog', async (_, refs, message) => {
     await expect(observe({ a: scripted() }, refs)).rejects.toThrow(message)
   })

@@ -28,7 +28,7 @@ it.each<[string, Partial<ArchiveCriteria>, string[]]>([
 })
 
 it.each([
-  ['has no record', undefined],
+  ['has no stored checksum', undefined],
   ['is truncated', recordOf('abcd')],
   ['is corrupt', recordOf('abd')],
 ])('refuses a dump that %s', async (problem, known) => {

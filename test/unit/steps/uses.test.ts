@@ -115,7 +115,7 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
       'steps: [{ uses: no.yml }]\n',
       {},
       [
-        "toy.yml:7:17 RB0204 file 'no.yml' is not there; paths are relative to the playbook, not to where runbook is started",
+        "toy.yml:7:17 RB0204 file 'no.yml' does not exist; paths are relative to the playbook, not to where runbook is started",
       ],
     ],
     [

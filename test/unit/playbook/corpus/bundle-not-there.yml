@@ -8,4 +8,4 @@ ucp:
   version: 3.2.6
   managers: [m1]
   adminPassword: env:UCP_ADMIN_PASSWORD
-bundle: nowhere  # ! RB0230 bundle.json is not there
+bundle: nowhere  # ! RB0230 bundle.json does not exist

@@ -7,7 +7,7 @@ docker:
   version: '19.03'
 ucp:
   version: 3.2.6
-  managers: []  # ! RB0127 name one
+  managers: []  # ! RB0127 add at least one
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
   version: 2.7.6

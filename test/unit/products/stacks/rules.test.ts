@@ -59,7 +59,7 @@ it.each([
   [
     'configs: { a: { file: a.conf } }',
     '',
-    "RB1303 app/compose.yml:5: config a: file 'app/a.conf' is not there",
+    "RB1303 app/compose.yml:5: config a: file 'app/a.conf' does not exist",
   ],
   ['configs: { a: { file: logo.png } }', '', "file 'app/logo.png' is not UTF-8 text"],
   [

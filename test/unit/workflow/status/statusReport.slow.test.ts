@@ -148,7 +148,7 @@ describe('reportOf', () => {
     const report = await after('three, the balancer is off')
     expect(report.health[2]?.state).toBe('degraded')
     expect(showStatus(report)).toMatch(
-      /^\S+: DOWN\. Nobody can pull or push at dtr[^]*\): HAProxy does not run/,
+      /^\S+: DOWN\. Nobody can pull or push at dtr[^]*\): HAProxy is not running/,
     )
     expect(report.rows.filter(row => row.item.startsWith('client')).map(row => row.detail)).toEqual([
       'dtr.example.com: fails, the connection is refused',
@@ -220,7 +220,7 @@ describe('reportOf', () => {
     simulation.clockMs += 40_000
     const report = await reported(simulation)
     expect(report.findings.filter(one => one.code !== 'RB0818')).toMatchObject([{ severity: 'error', host }])
-    expect(showStatus(report)).toMatch(/^\S+: AT RISK\.[^]*Make room on m1/)
+    expect(showStatus(report)).toMatch(/^\S+: AT RISK\.[^]*Free disk space on m1/)
     expect(statusExitCode(report)).toBe(18)
   })
 
