@@ -59,7 +59,7 @@ describe.skipIf(reason !== undefined)("a real registry's certificate and storage
 
   test('a storage that fills', async () => {
     await site.lab.fillStorage()
-    expect(await type(18, 'status')).toMatch(/DOWN.*Make room/)
+    expect(await type(18, 'status')).toMatch(/DOWN.*Free disk space/)
     await must(['truncate', '--size=-1M', join(diskOf(site.lab.layout), 'filler')])
     expect(await type(18, 'status')).toMatch(/AT RISK.*MB free.*enlarge the storage/)
     await site.lab.freeStorage()
