@@ -95,7 +95,7 @@ describe.skipIf(reason !== undefined)('a replica of DTR without its share', () =
       expect.stringContaining('admin/before'),
     ])
     expect(await status(NEEDS_ATTENTION)).toMatch(
-      /^dtr-ha: DOWN. Clients that reach d3 cannot pull from dtr.lab. d3 \S+ does not have the shared storage/,
+      /^dtr-ha: DOWN. Clients that reach d3 cannot pull from dtr.lab. d3 \S+ has not mounted the shared storage/,
     )
 
     expect(await repair(NEEDS_ATTENTION)).toContain('Add the shared storage to /etc/fstab on d3')
@@ -122,7 +122,7 @@ describe.skipIf(reason !== undefined)('a replica of DTR without its share', () =
     await site.lab.host('d3').start()
     await expectGuardToStopReplica()
     expect(await status(NEEDS_ATTENTION)).toMatch(
-      /^dtr-ha: AT RISK. [^:]* d3 \S+ does not have the shared storage/,
+      /^dtr-ha: AT RISK. [^:]* d3 \S+ has not mounted the shared storage/,
     )
 
     await mountShare()
@@ -166,7 +166,7 @@ describe.skipIf(reason !== undefined)('a member of the open-source registry with
     pushed.push(await pushImage(reach('r1')))
     await expect(pullImage(reach('r2'), pushed[1] ?? '')).rejects.toThrow('404')
     expect(await status(NEEDS_ATTENTION)).toMatch(
-      /^registry-ha: DOWN. Clients that reach r1 cannot pull from \S+ r1 \S+ does not have the shared storage/,
+      /^registry-ha: DOWN. Clients that reach r1 cannot pull from \S+ r1 \S+ has not mounted the shared storage/,
     )
     await repair(0)
     await expectAllImages()

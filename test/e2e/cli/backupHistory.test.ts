@@ -114,7 +114,7 @@ describe('repair --restore', () => {
     fails = true
     await type('repair --yes --restore monday', 15)
     fails = false
-    expect(await type('status', 18)).toContain('backup set monday')
+    expect(await type('status', 18)).toContain('backup monday has')
     await type('repair', 0, 'site')
     expect(listOrders()).toEqual(['tea'])
   })
@@ -265,7 +265,7 @@ describe('backup.keep', () => {
     expect(listSets()).toEqual(['tuesday'])
     fails = true
     await type('restore --volume orders --yes-name site', 15)
-    expect(await backUp('wednesday')).toContain('backup tuesday stays')
+    expect(await backUp('wednesday')).toContain('backup tuesday is not deleted')
     editFile(site, 'backups/tuesday/in-use.json', /"untilMs":\d+/, '"untilMs":0')
     await backUp('thursday')
     expect(listSets()).toEqual(['thursday'])

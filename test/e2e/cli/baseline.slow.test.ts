@@ -144,7 +144,7 @@ it('restores the versions that ran, from the record of the only survivor', async
   site.edit('2.7.6', '2.8.1')
   site.reinstall(['m1', 'm2', 'm3', 'd1', 'd2', 'd3', 'w1', 'w2'])
   expect((await site.readStatus()).advice[0]).toMatchObject({ isRepair: true })
-  expect(await site.must('restore', '--dry-run')).toContain('leaves out the edit of dtr.version, ucp.version')
+  expect(await site.must('restore', '--dry-run')).toContain('ignores your edit of dtr.version, ucp.version')
 })
 
 it('gives no healthy member of the registry a new storage for the sake of a wiped one', async () => {

@@ -78,7 +78,7 @@ describe('a drill that destroys data', () => {
   it('is refused if the set is damaged', async () => {
     const site = await openBackedUpDtr()
     writeFileSync(join(site.folder, 'backups/night/ucp.tar'), 'rot')
-    await expectRefusal(site, /backup night is refused/)
+    await expectRefusal(site, /backup night cannot be restored/)
   })
 
   it('is refused if the set is of another version', async () => {

@@ -127,7 +127,7 @@ it('claims no loss when no replica has the share', async () => {
   const listStores = pushThrough(site, 'd1')
   for (const host of ['d1', 'd2', 'd3']) unmountShare(site.simulation, host)
   expect((await site.type(STATUS)).text).toMatch(
-    /^dtr-ha: DOWN. Nobody can pull from dtr.example.com. d1 to d3: does not/,
+    /^dtr-ha: DOWN. Nobody can pull from dtr.example.com. d1 to d3: has not mounted/,
   )
   await succeed(site, REPAIR)
   expect([listStores(), listPool(site)]).toEqual([[SHARE], ['d1', 'd2', 'd3']])
@@ -146,7 +146,7 @@ it('guards a running cluster without a restart, until a reset', async () => {
   await site.sleep(60_000)
   expect(listPool(site)).toEqual(['d1', 'd2'])
   expect((await site.type(STATUS)).text).toMatch(
-    /^dtr-ha: AT RISK. .* d3 \S+ does not have the shared storage/,
+    /^dtr-ha: AT RISK. .* d3 \S+ has not mounted the shared storage/,
   )
 
   await succeed(site, 'runbook reset dtr-ha.yml --yes-name dtr-ha')
@@ -161,7 +161,7 @@ it('brings a member of the open-source registry back to its export', async () =>
   unmountShare(site.simulation, 'r1')
   setStoreFiles(site.simulation, 'path:/srv/docker-registry@r1', { 'team/app:1': DIGEST })
   expect((await site.type('runbook status registry-ha.yml')).text).toMatch(
-    /^registry-ha: DOWN. Clients that reach r1 cannot pull from \S+ r1 \S+ does not have the shared storage/,
+    /^registry-ha: DOWN. Clients that reach r1 cannot pull from \S+ r1 \S+ has not mounted the shared storage/,
   )
   const backUp = 'runbook backup create registry-ha.yml --yes'
   const { code, text } = await site.type(`${backUp} --backup meanwhile --verbose`)

@@ -89,7 +89,7 @@ it.each([
   ['data', "'data' is a role and also a step", 'write host:data or step:data'],
   ['host:Release', "no host and no role is called 'Release'", /w1/],
   ['step:web', "no step is called 'web'", /Release/],
-  ['Release on w1', "no product or kind of step is called 'Release on w1'", "did you mean 'Release'?"],
+  ['Release on w1', "nothing here is called 'Release on w1'", "did you mean 'Release'?"],
   ['db1,Release', 'none of the chosen steps runs on db1', /w1, w2/],
   ['', '--only is empty', /host/],
 ])('refuses %j, and says what to write', async (only, message, help) => {

@@ -269,7 +269,7 @@ it('refuses a set in a folder whose large file is damaged, before any change', a
   const calls = await backUpLargeVolume()
   damageLargeVolume()
   for (const flags of ['--dry-run', '--volume uploads'])
-    expect(await type(12, `restore volumes.yml ${flags}`)).toContain('backup first is refused')
+    expect(await type(12, `restore volumes.yml ${flags}`)).toContain('backup first cannot be restored')
   expect(calls).not.toContain('upload')
 })
 
@@ -281,5 +281,5 @@ it('finds a large file damaged while it downloads, stops nothing, and refuses th
     /was changed or cut short.*next: runbook (status|backup)/,
   )
   expect(calls).not.toContain('runbook-volume-hold')
-  expect(await type(12, 'restore volumes.yml --volume uploads')).toContain('backup first is refused')
+  expect(await type(12, 'restore volumes.yml --volume uploads')).toContain('backup first cannot be restored')
 })

@@ -64,7 +64,7 @@ it('repairs a balancer as it was applied, and leaves the edit waiting', async ()
 
   const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
   expect(code, text).toBe(0)
-  expect(text).toContain('leaves out the edit of registry.port')
+  expect(text).toContain('ignores your edit of registry.port')
   expect(site.filesOf('lb2')['/etc/haproxy/haproxy.cfg']?.content).toMatch(/:5000\b/)
   expect(site.readRecord('lb2')).toEqual(site.readRecord('r1'))
 
@@ -94,7 +94,7 @@ it('recovers through managers that an unapplied edit has dropped', async () => {
   powerOff(site.simulation, 'm1')
   const { code, text } = await site.type('runbook recover swarm-manager-loss swarm-ha.yml --give-up m1 --yes')
   expect(code, text).toBe(0)
-  expect(text).toContain('leaves out the edit of swarm.managers')
+  expect(text).toContain('ignores your edit of swarm.managers')
 })
 
 it('remembers a manager that was given up, until it has joined again', async () => {
@@ -266,7 +266,7 @@ it("follows the other sections if the recorded balancer does not fit the playboo
   site.edit('registry', { uid: 5123 })
   site.reinstall(['r2'])
   const { text } = await site.type(`runbook recover registry-member-loss ${FILE} --dry-run`)
-  expect(text).toContain('leaves out the edit of registry.uid')
+  expect(text).toContain('ignores your edit of registry.uid')
 })
 
 it('says which edit a repair takes from the playbook', async () => {
@@ -274,7 +274,7 @@ it('says which edit a repair takes from the playbook', async () => {
   site.edit('registry', { port: 5001, foreignLayers: ['https://layers.example.com/'] })
   site.reinstall(['lb2'])
   const { text } = await site.type(`runbook recover lb-loss ${FILE} --dry-run`)
-  expect(text).toContain('leaves out the edit of registry.port')
+  expect(text).toContain('ignores your edit of registry.port')
   expect(text).toMatch(/RB1284.*registry.foreignLayers/)
 })
 

@@ -42,7 +42,7 @@ it('promotes no worker that an edit puts in the place of a lost manager', async 
   const recipe = await site.type('runbook recover ucp-manager-loss dtr-ha.yml --give-up m3 --dry-run')
   expect(recipe.text).toContain('Remove m3 from')
   expect(recipe.text).not.toContain('and wait until its UCP is healthy')
-  expect(recipe.text).toContain('leaves out the edit of ucp.managers')
+  expect(recipe.text).toContain('ignores your edit of ucp.managers')
 })
 
 it.each([

@@ -263,7 +263,7 @@ describe("a restic repository's health", () => {
     editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
     await type('backup create')
     await type('backup create')
-    expect(await type('status', exits.unsteady)).toContain('last 2 prunings')
+    expect(await type('status', exits.unsteady)).toContain('last 2 attempts to prune')
     failures.set('save-set', 'full')
     expect(await type('backup create')).not.toContain('removed the old')
     expect(await type('status', exits.unsteady)).toContain("is missing the last backup's own files")

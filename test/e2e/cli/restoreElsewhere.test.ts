@@ -66,6 +66,6 @@ it('a restore that changes nothing claims nothing, and leaves out a DTR that its
   await succeed(site, 'runbook backup create site.yml --yes')
   rewritePlaybook(site, () => UCP + DTR)
   const { text } = await succeed(site, 'runbook restore site.yml --yes-name site')
-  expect(text).toMatch(/comes back: nothing.*leaves out the edit of dtr/)
+  expect(text).toMatch(/comes back: nothing.*ignores your edit of dtr/)
   expect(text).not.toContain('restored')
 })

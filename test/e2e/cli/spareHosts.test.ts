@@ -95,7 +95,7 @@ describe('a drill on spare hosts', () => {
       return (await succeed(site, 'runbook backup create site.yml --yes')).text
     }
     await succeed(site, DRILL)
-    expect(await printed).toContain('backup night stays')
+    expect(await printed).toContain('backup night is not deleted')
     expect(await backUp()).toContain('removed the old backup night')
   })
 

@@ -76,7 +76,7 @@ describe('the timetable', () => {
     }
     const newer = mergeTimetable(stored, [schedule('drift')], commit(3), 200)
     expect(newer.timetable.schedules).toEqual([{ ...schedule('drift'), sinceMs: 100 }])
-    expect(newer.remarks.join()).toContain('are ended: backup')
+    expect(newer.remarks.join()).toContain('no longer in team.yml: backup')
   })
 
   it('keeps what a folder has added to the committed schedules, until that folder or a newer commit drops it', () => {
