@@ -107,7 +107,9 @@ describe('the open registry, with its backup sets in a bucket', () => {
     const [key = '', whole = Buffer.of()] = [...objects].find(([name]) => name.endsWith('papers.tar')) ?? []
     objects.set(key, Buffer.from('short'))
     expect(await site.type('runbook backup verify registry-ha.yml')).toMatchObject({ code: 12 })
-    expect((await site.type('runbook status registry-ha.yml')).text).toMatch(/AT RISK.*backup good is damaged/)
+    expect((await site.type('runbook status registry-ha.yml')).text).toMatch(
+      /AT RISK.*backup good is damaged/,
+    )
     objects.set(key, whole)
     await site.type('runbook backup verify registry-ha.yml')
     expect((await site.type('runbook status registry-ha.yml')).text).not.toContain('damaged')

@@ -35,8 +35,16 @@ it.each<[string, Case, string]>([
   ['a missing step', { added: [buildStep('dtr.start', 'd2')] }, 'now needed: dtr.start@d2'],
   ['a missing step of the user', { added: [buildStep('step.service', 'd2')] }, 'resume'],
   ['another goal of a change', { changed: { ...quick, goal: installer.goal } }, 'resume'],
-  ['another goal of a wait', { changed: { ...wait, goal: installer.goal } }, 'a different condition: dtr.awake@d1'],
-  ['a step that interrupts now', { changed: { ...quick, risk: 'interrupts' } }, 'did not show: swarm.node@m1'],
+  [
+    'another goal of a wait',
+    { changed: { ...wait, goal: installer.goal } },
+    'a different condition: dtr.awake@d1',
+  ],
+  [
+    'a step that interrupts now',
+    { changed: { ...quick, risk: 'interrupts' } },
+    'did not show: swarm.node@m1',
+  ],
   ['a refusal', { refusal: 'no quorum', begun: [quick] }, 'no quorum'],
   ['a refusal while its installer runs', { refusal: 'busy', begun: [installer] }, 'resume'],
   ["work on its installer's host", { added: [buildStep('dtr.clear', 'd3')], begun: [installer] }, 'resume'],
