@@ -79,27 +79,33 @@ export function assemblePlaybook(state: LaunchpadState): Playbook {
   const replicas = [...hostsWithRole('msr'), ...hostsWithRole('dtr')]
   todo(
     ['hosts'],
-    'Launchpad finds host names out by itself. Here each host has to be called what `hostname` prints on it: rename these.',
+    'Launchpad detects host names, but runbook does not: rename each host to what `hostname` prints on it.',
   )
   for (const [i, host] of state.hosts)
     if (host.role === undefined && host.isWindows !== true)
       todo(['hosts'], `spec.hosts[${i}] has no role (${host.address ?? 'no address either'}): it is left out`)
   for (const [i, { name, address }] of state.hosts)
     if (name !== undefined && address === undefined)
-      todo(['hosts', name], `spec.hosts[${i}] has no address: write the one that the other hosts reach it by`)
+      todo(
+        ['hosts', name],
+        `spec.hosts[${i}] has no address: write the address at which the other hosts reach it`,
+      )
   const version = ucp.version ?? '3.4.0'
   if (ucp.version === undefined)
-    todo(['ucp', 'version'], 'no version was given; this is what Launchpad takes then')
+    todo(['ucp', 'version'], "no version was given, so this is Launchpad's default")
   const dtrVersion = dtr.version ?? '2.9.0'
   if (replicas.length > 0 && dtr.version === undefined)
-    todo(['dtr', 'version'], 'no version was given; this is what Launchpad takes then')
+    todo(['dtr', 'version'], "no version was given, so this is Launchpad's default")
   if (replicas.length > 0 && dtr.externalUrl === undefined)
-    todo(['dtr', 'externalUrl'], 'no name was given; clients log in under the one that is written here')
+    todo(
+      ['dtr', 'externalUrl'],
+      'no external URL was given; clients will log in to DTR at the address written here',
+    )
   if (state.engine === undefined) todo(['docker', 'version'], 'no version was given')
   if (state.bundle !== undefined)
-    todo(['bundle'], 'list what is in this folder: `runbook bundle FILE`, also without internet')
+    todo(['bundle'], 'index the files in this folder with `runbook bundle FILE`, which also works offline')
   if (replicas.length > 1 && dtr.nfsUrl === undefined && dtr.path === undefined)
-    todo(['storage'], 'several replicas need storage that they share; Launchpad was given none')
+    todo(['storage'], 'several DTR replicas need shared storage, but the Launchpad file sets none')
   const customRepository = (
     product: 'ucp' | 'dtr',
     given: string | undefined,

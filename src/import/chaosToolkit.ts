@@ -20,13 +20,13 @@ const OPAQUE_SECTIONS =
   /^(secrets|configuration|controls|extensions|contributions|runtime|((steady-state-hypothesis\.probes|method|rollbacks)\.\*\.(provider|tolerance|controls|configuration|secrets)))$/
 
 const skipReasons: { readonly [key: string]: string } = {
-  secrets: 'none is needed: what people do here they do with their own access',
-  configuration: 'it is for the providers, which are not called',
-  controls: 'the journal and its canaries are always on',
-  extensions: 'it is for other programs',
-  contributions: '`controls:` of the drill names what its report supports evidence for',
-  runtime: 'phases come one after another',
-  tags: '`controls:` of the drill names what its report supports evidence for',
+  secrets: 'no secrets are needed: operators do these actions with their own credentials',
+  configuration: 'only the providers use this, and runbook does not call them',
+  controls: "the run's journal and the test clients are always on",
+  extensions: 'only other programs use this',
+  contributions: "list the compliance controls that the report is evidence for under the drill's `controls:`",
+  runtime: 'the phases of a drill always run one after another',
+  tags: "list the compliance controls that the report is evidence for under the drill's `controls:`",
 }
 
 /**
@@ -96,7 +96,7 @@ function convertActivity(
         typeof activityName === 'string' && activityName !== ''
           ? redactSecrets(activityName)
           : `${section} ${index + 1}`,
-      prompt: `${getField('type') === 'action' ? 'Do' : 'Look at'} what ${section}[${index}] of ${file} says, and write down what came of it.`,
+      prompt: `${getField('type') === 'action' ? 'Do the action' : 'Do the check'} in ${section}[${index}] of ${file}, and write down the result.`,
       ...(seconds > 0 && { planned: `${Math.ceil(seconds)}s` }),
     },
   }
@@ -120,33 +120,37 @@ function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unkn
   if (pattern === 'version') return reportCopied('the format')
   const isHidden = typeof value === 'string' && containsSecret(value)
   if (pattern === 'title')
-    return isHidden ? reportChanged('title, without the secret in it') : reportCopied('title')
+    return isHidden ? reportChanged('the title, with its secret removed') : reportCopied('title')
   if (pattern === 'description')
-    return reportDropped('the title says it; write more into prompts where people need it')
+    return reportDropped('a drill has only a title; put any details into the prompts of its phases')
   const why = skipReasons[String(section)]
   if (why !== undefined) return reportDropped(why)
   if (section === 'steady-state-hypothesis')
     return reportChanged(
-      'guards.require before and a phase `verify` afterwards: clients are served and groups whole, as the drill measures by itself',
+      'guards.require before the drill and a `verify` phase after it, which check that clients are served and no cluster member is missing',
     )
   if (section !== 'method' && section !== 'rollbacks') return reportDropped('unknown to runbook')
   switch (key) {
     case 'type':
     case 'name':
     case 'ref':
-      if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
-      return reportCopied('a phase in which a person does it')
+      if (isHidden) return reportChanged('a manual phase, with the secret removed from its name')
+      return reportCopied('a manual phase for an operator')
     case 'provider':
-      return reportDropped(`not called: a person does it${suggestSimilarDrillFault(value)}`)
+      return reportDropped(
+        `the provider is not called: an operator does this by hand${suggestSimilarDrillFault(value)}`,
+      )
     case 'pauses.before':
     case 'pauses.after':
       return resolvePauseSeconds(value, configuration) === undefined
-        ? reportDropped('no number of seconds is known: write `planned` of the phase')
-        : reportChanged('`planned` of the phase')
+        ? reportDropped("the pause's length is unknown: set the phase's `planned` duration")
+        : reportChanged('the `planned` duration of the phase')
     case 'background':
-      return reportDropped('phases come one after another; the clients of the drill go on all the time')
+      return reportDropped(
+        "phases run one after another; only the drill's test clients run in the background",
+      )
     default:
-      return reportDropped('a person does it')
+      return reportDropped('an operator does this activity by hand')
   }
 }
 
@@ -165,5 +169,5 @@ function suggestSimilarDrillFault(actionProvider: unknown): string {
   const programAndArguments = jsonWithoutKeys.replaceAll(/[",[\]{}]+/g, ' ')
   const [, fault] = faultsByKeyword.find(([keywords]) => keywords.test(programAndArguments)) ?? []
   if (fault === undefined) return ''
-  return `; a phase \`fault\` with \`do: ${fault}\` does the like, with its undo armed on the host`
+  return `; a \`fault\` phase with \`do: ${fault}\` is similar, and schedules its own undo on the host`
 }

@@ -23,7 +23,7 @@ export function convertHostSetting(
       return reportCopied('hosts.*.user')
     case 'ssh.port': {
       const port = Number(value)
-      if (!(port > 0)) return reportDropped(`${text} is no port`)
+      if (!(port > 0)) return reportDropped(`${text} is not a port number`)
       host.port = port
       return reportCopied('hosts.*.port')
     }
@@ -39,40 +39,40 @@ export function convertHostSetting(
     case 'ssh.bastion.user':
     case 'ssh.bastion.keyPath':
       host.bastion = { ...host.bastion, [pattern.split('.').at(-1) ?? '']: text }
-      return reportChanged('a host of its own, which the others name as jump')
+      return reportChanged('the bastion becomes a host, which other hosts name under `jump`')
     case 'ssh.bastion.port': {
       const port = Number(value)
-      if (!(port > 0)) return reportDropped(`${text} is not set or no port: 22 is taken`)
+      if (!(port > 0)) return reportDropped(`${text} is unset or not a port number, so 22 is used`)
       host.bastion = { ...host.bastion, port }
-      return reportChanged('a host of its own, which the others name as jump')
+      return reportChanged('the bastion becomes a host, which other hosts name under `jump`')
     }
     case 'role':
       host.role = text
       if (text === 'manager' || text === 'worker') return reportCopied(`ucp.${text}s`)
       if (text === 'msr' || text === 'dtr') return reportCopied('dtr.replicas')
-      return reportDropped(`${text} is no role`)
+      return reportDropped(`${text} is not a known role`)
     case 'privateInterface':
       return reportDropped(
-        'nodes know each other by the address under hosts: write the one of this interface there',
+        "nodes reach each other at their address under 'hosts': write this interface's address there",
       )
     case 'swarmAddress':
       return reportDropped(
-        `nodes know each other by the address under hosts: write ${text} there if SSH reaches the host at it too`,
+        `nodes reach each other at their address under 'hosts': write ${text} there if it also works for SSH`,
       )
     case 'winRM':
       host.isWindows = true
-      return reportDropped('Windows nodes are not reached: this host is left out')
+      return reportDropped('Windows nodes are not supported: this host is left out')
     case 'localhost':
       return reportDropped('runbook reaches every host over SSH, this machine too: write its address')
     case 'mcrConfig':
     case 'engineConfig':
-      return reportDropped('/etc/docker/daemon.json: write it by a step of your own, `file:` before docker')
+      return reportDropped('write /etc/docker/daemon.json with your own `file:` step that runs before docker')
     case 'hooks':
-      return reportDropped('write them as steps of your own: `command:` with before or after, and a goal')
-    case 'environment':
       return reportDropped(
-        'variables of the installation (proxies): set them on the host, in the unit of the engine',
+        'write each hook as a `command:` step with `before` or `after`, and a `goal` check',
       )
+    case 'environment':
+      return reportDropped("set these variables (such as proxies) on the host, in Docker's systemd unit")
     case 'imageDir':
       state.bundle ??= text
       return state.bundle === text
@@ -82,7 +82,7 @@ export function convertHostSetting(
     case 'sudooverride':
       return reportDropped('see ssh.sudo: none, nopasswd or password')
     case 'mcrupgradeskip':
-      return reportDropped('engines are upgraded one host at a time; leave a host out by not applying to it')
+      return reportDropped('Docker is upgraded one host at a time; to skip a host, leave it out of the apply')
     default:
       return undefined
   }

@@ -66,7 +66,7 @@ function reconcileWithPlaybook(
   if (entry.became === 'left') return entry
   const host = /^spec\.hosts\.(\d+)\./.exec(entry.at)?.[1]
   if (host !== undefined && hosts.get(Number(host))?.name === undefined)
-    return { ...entry, ...reportDropped('its host is left out') }
+    return { ...entry, ...reportDropped('the host of this setting is left out') }
   const [, path] = /^((?:docker|ucp|dtr|storage)(?:\.[A-Za-z]+)*)/.exec(entry.text) ?? []
   const written = path
     ?.split('.')
@@ -76,7 +76,7 @@ function reconcileWithPlaybook(
     )
   return path === undefined || written !== undefined
     ? entry
-    : { ...entry, ...reportDropped(`${path} is not written: what belongs to it is missing`) }
+    : { ...entry, ...reportDropped(`${path} was not written, because related settings are missing`) }
 }
 
 function convertLaunchpadSetting(leaf: Leaf, state: LaunchpadState): Outcome {
@@ -108,7 +108,7 @@ function convertTopLevelSetting({ pattern, value }: Leaf, state: LaunchpadState)
     }
     case 'spec.cluster.prune':
       return reportDropped(
-        'what left the playbook is taken out by `runbook apply FILE --prune`, each time it is said',
+        'to remove nodes that the playbook no longer lists, run `runbook apply FILE --prune` each time',
       )
     default:
       return undefined

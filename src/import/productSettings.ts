@@ -4,13 +4,12 @@ import { reportCopied, reportChanged, reportDropped, type Outcome } from './outc
 import type { Leaf } from './leaves.ts'
 import { containsSecret, isSecretName } from './secrets.ts'
 
-const PASSWORD_NOT_COPIED =
-  'not copied: the playbook names where it is found (env:UCP_ADMIN_PASSWORD), never the password'
+const PASSWORD_NOT_COPIED = 'not copied: the playbook only refers to the password (env:UCP_ADMIN_PASSWORD)'
 const SWARM_MADE_BY_UCP =
-  'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install'
+  'the UCP installer creates the swarm; change its settings in your own step after ucp.install'
 const ADVICE_TO_READ_EXISTING_REPLICA_IDS =
-  'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER'
-export const SECRET_NOT_COPIED = 'not copied: there is a secret in it'
+  'existing DTR replicas have different ids than runbook would generate: read them with runbook init --from ssh://MANAGER'
+export const SECRET_NOT_COPIED = 'not copied: the value contains a secret'
 
 const INSTALL_FLAGS_PATH = /^spec\.(mke|ucp|msr|msr2|dtr)\.installFlags(?:\.\*)?$/
 
@@ -45,9 +44,9 @@ function convertInstallerFlag(flag: Flag, product: string, state: LaunchpadState
 
 /** Copies an installer flag that has no playbook setting of its own into `extraFlags`. */
 function addToExtraInstallFlags({ name, value }: Flag, extraFlags: string[], playbookKey: string): Outcome {
-  if (isSecretName(name)) return reportDropped('not copied: secrets are never flags')
+  if (isSecretName(name)) return reportDropped('not copied: runbook never passes secrets as flags')
   if (!/^--[a-z][a-z0-9-]*$/.test(name))
-    return reportDropped(`${name}: write the long form into ${playbookKey}`)
+    return reportDropped(`${name}: write the flag's long form into ${playbookKey}`)
   extraFlags.push(value === undefined ? name : `${name}=${value}`)
   return reportCopied(playbookKey)
 }
@@ -77,11 +76,11 @@ function convertUcpOrDtrSetting(
       return reportCopied(`${product}.version`)
     case 'imageRepo':
       if (text.startsWith('$'))
-        return reportDropped(`${text} is not set; without it the public repository of the version is used`)
+        return reportDropped(`${text} is not set, so the version's public image repository is used`)
       target.repository = text.replace(/^(index\.)?docker\.io\//, '')
       return reportCopied('repository')
     case 'upgradeFlags':
-      return reportDropped('runbook gives what an upgrade needs by itself, and asks for a backup first')
+      return reportDropped('runbook sets the upgrade flags itself, and requires a backup first')
     case 'caCertPath':
       target.certificates = { ...target.certificates, ca: text }
       return reportCopied(`${product}.certificates.ca`)
@@ -90,10 +89,10 @@ function convertUcpOrDtrSetting(
       return reportCopied(`${product}.certificates.cert`)
     case 'keyPath':
       target.certificates = { ...target.certificates, key: `file:${text}` }
-      return reportChanged(`${product}.certificates.key, as a reference`)
+      return reportChanged(`${product}.certificates.key, as a reference to the key file`)
     case 'caCertData':
     case 'certData':
-      return reportDropped(`write it into a file and name that in ${product}.certificates`)
+      return reportDropped(`save the certificate to a file, and name the file in ${product}.certificates`)
     case 'keyData':
       return reportDropped(
         `not copied: write the key into a file that only you can read, and name it in ${product}.certificates.key`,
@@ -155,11 +154,11 @@ function convertUcpSetting(key: string, text: string, state: LaunchpadState): Ou
       )
     }
     case 'configFile':
-      return reportDropped('write the keys you mean into ucp.config, by section')
+      return reportDropped('copy the settings that you need into ucp.config, by section')
     case 'cloud':
-      return reportDropped('cloud providers of Kubernetes are not set up by runbook')
+      return reportDropped('runbook does not set up Kubernetes cloud providers')
     case 'nodesHealthRetry':
-      return reportDropped('each step waits for health, with a bound of its own')
+      return reportDropped('each step waits for healthy nodes, with its own timeout')
     case 'swarmInstallFlags':
     case 'swarmUpdateCommands':
       return reportDropped(SWARM_MADE_BY_UCP)
@@ -189,10 +188,10 @@ function convertUcpFlag(flag: Flag, { ucp: target }: LaunchpadState): Outcome {
       return reportChanged('ucp.podCidr')
     case '--force-minimums':
       return reportDropped(
-        'sizes are a finding (RB0843): accept it with a reason, under accept, should it come up',
+        "runbook reports undersized hosts as RB0843: if that appears, list it with a reason under 'accept'",
       )
     case '--host-address':
-      return reportDropped('the address under hosts is used')
+      return reportDropped("the host's address under 'hosts' is used")
     case '--external-server-cert':
     case '--license':
       return reportDropped('see ucp.certificates and ucp.license')
@@ -230,9 +229,9 @@ function convertDtrFlag(flag: Flag, { dtr: target }: LaunchpadState): Outcome {
       target.path = value
       return reportChanged('storage: path')
     case '--ucp-url':
-      return reportDropped("each bootstrapper is given the address of one manager, never a balancer's")
+      return reportDropped("the DTR installer always gets a manager's address, never a load balancer's")
     case '--ucp-insecure-tls':
-      return reportDropped('the authority of UCP is fetched from the manager itself, and trusted')
+      return reportDropped("runbook fetches UCP's CA certificate from the manager, and trusts it")
     case '--ucp-username':
     case '--ucp-password':
       return reportChanged('ucp.adminUsername and ucp.adminPassword are used')
@@ -240,7 +239,7 @@ function convertDtrFlag(flag: Flag, { dtr: target }: LaunchpadState): Outcome {
     case '--ucp-node':
     case '--replica-id':
     case '--existing-replica-id':
-      return reportDropped('runbook chooses it')
+      return reportDropped('runbook chooses the replica id')
     case '--dtr-ca':
     case '--dtr-cert':
     case '--dtr-key':

@@ -25,7 +25,7 @@ export class UndecidedArgumentError extends Error {
   readonly usual: readonly Json[]
 
   constructor(key: string, cel: string, usual: readonly Json[]) {
-    super(`'${key}' depends on a variable`)
+    super(`'${key}' must be a literal value, not a variable`)
     this.key = key
     this.cel = cel
     this.usual = usual
@@ -76,7 +76,7 @@ export class ModuleArgs {
 
   requireText(...keys: readonly string[]): string {
     const value = this.text(...keys)
-    if (value === undefined || value === '') throw new UnsupportedError(`there is no '${keys[0] ?? ''}'`)
+    if (value === undefined || value === '') throw new UnsupportedError(`'${keys[0] ?? ''}' is missing`)
     return value
   }
 

@@ -93,14 +93,12 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   if (name === 'vars') return createFieldOnlyValue(key => translateDynamicVariableLookup(key, scope))
   if (/^((ansible_)?play_hosts|ansible_play_hosts_all)$/.test(name) && play?.hosts !== undefined) {
     scope.warn(
-      `'${name}' has the hosts that the play has today, also those that are in another batch or have failed`,
+      `'${name}' is fixed to the play's hosts at import time, including failed hosts and other batches`,
     )
     return createLiteral(name === 'play_hosts' ? (play.targets ?? play.hosts) : play.hosts)
   }
   if (files.locate && (name === 'playbook_dir' || (name === 'role_path' && role !== undefined))) {
-    scope.warn(
-      `'${name}' is the folder on the machine of the import, and does not follow a move of the project`,
-    )
+    scope.warn(`'${name}' is fixed to its path at import time, and does not change if the project moves`)
     return createLiteral(files.locate(name === 'role_path' ? role : undefined))
   }
   if (/^(playbook_dir|role_path|inventory_dir|play_hosts)$/.test(name)) throw noEquivalent(name)
@@ -149,7 +147,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
   })
   const [constant, list, count, same] = [CONSTANTS[name], LISTS[name], COUNTS[name], SAME_FACT[name]]
   if (list !== undefined) {
-    scope.warn(`'${name}' can have another order than in Ansible`)
+    scope.warn(`'${name}' may be in a different order than in Ansible`)
     return createCall('lines', [store.facts.defineFixed(name, list)], 'list')
   }
   if (name === 'ansible_service_mgr')
@@ -177,7 +175,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
         const format = getOwn(TIME_FORMATS, requireLiteralKey(key))
         if (format === undefined) throw noEquivalent(`${name}.${requireLiteralKey(key)}`)
         scope.warn(
-          `'${name}' becomes the run's start time in UTC, which can be inserted into a text, but not compared or cut`,
+          `'${name}' becomes the run's start time in UTC, which can be inserted into a string, but not compared or sliced`,
         )
         return { cel: `startTime("${format}")`, kind: 'text' }
       })
@@ -205,9 +203,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
       return createLiteral({ full: '2.14.18', string: '2.14.18', major: 2, minor: 14, revision: 18 })
     case 'ansible_virtualization_type':
     case 'ansible_virtualization_role': {
-      scope.warn(
-        "the kind of virtual machine or container has systemd's name, which can differ from Ansible's",
-      )
+      scope.warn("the virtualization type is named as systemd names it, which can differ from Ansible's name")
       const type = store.facts.defineFixed(
         'ansible_virtualization_type',
         'systemd-detect-virt | sed s/^none$/NA/',
@@ -234,7 +230,8 @@ function resolveFact(name: string, scope: Scope): CelValue {
 export function translateDynamicVariableLookup(key: CelValue, scope: Scope): CelValue {
   if (key.constant !== undefined) return scope.resolve(requireLiteralKey(key))
   const candidates = scope.listTexts(requireOperand(key).cel)
-  if (candidates.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
+  if (candidates.length === 0)
+    throw new UnsupportedError(`a computed variable name ('${key.cel}') is not supported`)
   const variables = candidates.map(name => [name, scope.resolve(name)] as const)
   const buildCelMapLookup = (toEntry: (variable: CelValue) => string): string => {
     const entries = variables.map(([name, variable]) => `${JSON.stringify(name)}: dyn(${toEntry(variable)})`)
@@ -272,7 +269,7 @@ export function requireLiteralKey(key: CelValue): string {
 }
 
 function createComputedKeyError({ cel }: CelValue): UnsupportedError {
-  return new UnsupportedError(`the name of a fact or result is given by '${cel}'`)
+  return new UnsupportedError(`a computed name of a fact or result ('${cel}') is not supported`)
 }
 
 /**
@@ -282,7 +279,7 @@ function evaluateKeyOnceAtImport(key: CelValue, scope: Scope): string {
   if (key.constant !== undefined) return stringifyValue(key.constant)
   const name = scope.evaluateIfSameEverywhere(key.cel)
   if (typeof name !== 'string') throw createComputedKeyError(key)
-  scope.warn(`'${name}' is named by today's values, and does not follow a change of them`)
+  scope.warn(`the name '${name}' was computed at import time, and does not change with the variables`)
   return name
 }
 
@@ -296,7 +293,7 @@ function translateAnsibleGroupsVariable(scope: Scope): string {
     const cel = buildCelForGroupInAnsibleOrder(group, hostsAtImport, scope)
     if (cel.length <= MAX_EXPRESSION_CHARS) return [group, `\${{ ${cel} }}`]
     scope.warnOutcomeMayDiffer(
-      `'groups' has today's hosts of '${group}', and does not follow a change of them`,
+      `'groups' lists the hosts that '${group}' had at import time, and is not updated`,
     )
     return [group, hostsAtImport]
   })
@@ -371,14 +368,16 @@ function translateHostvarSetByTask(otherHost: CelValue, name: string, scope: Sco
   const variable = scopeOfHostVariablesOnly.resolve(name)
   const [hostName, ...furtherHosts] = scope.listTexts(otherHost.cel)
   if (hostName === undefined || furtherHosts.length > 0)
-    throw new UnsupportedError(`'${name}' of several other hosts`)
+    throw new UnsupportedError(`reading '${name}' from several other hosts is not supported`)
   const isHostNameComputed = otherHost.constant === undefined
   if (isHostNameComputed)
-    scope.warn(`'${name}' is taken from ${hostName} by today's values, and does not follow a change of them`)
+    scope.warn(`'${name}' is always read from ${hostName}: that host name was computed at import time`)
   const variableOfOtherHost = asEvaluatedOnHost(variable, hostName, scope)
   const isNeverSetThere = scope.isAlwaysFalse(getDefinedCondition(variableOfOtherHost))
   if (isNeverSetThere)
-    throw new UnsupportedError(`'${name}' of ${hostName}, where the last task that sets it does not run`)
+    throw new UnsupportedError(
+      `'${name}' is read from ${hostName}, but the last task that sets it does not run there`,
+    )
   return variableOfOtherHost
 }
 
@@ -394,17 +393,17 @@ function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: 
   const asked = translateShellFact(name, (fact, shell) => {
     const hosts = scope.listTexts(host.cel)
     if (hosts.length === 0 || hosts.some(other => !inventory.has(other)))
-      throw new UnsupportedError(`'${name}' of a host that the inventory does not have`)
+      throw new UnsupportedError(`'${name}' is read from a host that is not in the inventory`)
     const members = hosts.map(other => `${JSON.stringify(other)}: ${facts.defineFixed(fact, shell, other)}`)
     return `{${members.join(', ')}}[${host.cel}]`
   })
   if (asked !== undefined) return asked
   const inventoryValues = [...inventory.values()].map(vars => getOwn(vars, name) ?? null)
   if (name.startsWith('ansible_') || JSON.stringify(inventoryValues).includes('{{'))
-    throw new UnsupportedError(`'${name}' of another host is not a plain value of the inventory`)
+    throw new UnsupportedError(`'${name}' is read from another host, but is not a plain inventory value`)
   const mayBeOverridden = [...inventory.values()].some(vars => findOverridingVault(vars, name) !== undefined)
   if (containsVaulted(inventoryValues) || (mayBeOverridden && scope.fields.store.mayBeInVault(name)))
-    throw new UnsupportedError(`'${name}' of another host may be encrypted`)
+    throw new UnsupportedError(`'${name}' is read from another host, where it may be encrypted`)
   const optionalAccess = `${otherHost}.vars[?${JSON.stringify(name)}]`
   return {
     cel: `${otherHost}.vars[${JSON.stringify(name)}]`,

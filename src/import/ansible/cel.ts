@@ -124,7 +124,7 @@ export function translateExpression(node: Expression, scope: Scope): CelValue {
       const key = read(node.at)
       if (node.hasDot && MAP_METHODS.test(stringifyValue(key.constant)))
         scope.warn(
-          `'.${stringifyValue(key.constant)}' is a key here, and in Ansible a method that every map has, so always defined and true`,
+          `'.${stringifyValue(key.constant)}' is read as a key; in Ansible it is a dict method, so it is always defined and true`,
         )
       return translateMember(translateExpression(node.of, scope), key, scope)
     }

@@ -205,7 +205,7 @@ export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret)
     throw new UnsupportedError(
-      `an expression computes with a secret${value.whyTreatedAsSecret === undefined ? '' : `: ${value.whyTreatedAsSecret}`}`,
+      `an expression cannot compute with a secret${value.whyTreatedAsSecret === undefined ? '' : `: ${value.whyTreatedAsSecret}`}`,
     )
   return requireStandaloneValue(value)
 }
@@ -213,8 +213,9 @@ export function requireOperand(value: CelValue): CelValue {
 /** Throws for values that have no CEL expression of their own, such as an Ansible task's whole result. */
 export function requireStandaloneValue(value: CelValue): CelValue {
   if (hasOnlyFields(value))
-    throw new UnsupportedError('facts and results of tasks can only be read member by member')
-  if (value.hasTuples) throw new UnsupportedError("the pairs of 'items()' or 'dictsort' outside of a 'for'")
+    throw new UnsupportedError('facts and task results can only be read field by field, not as a whole')
+  if (value.hasTuples)
+    throw new UnsupportedError("'items()' and 'dictsort' are supported only in a 'for' loop")
   value.onUse?.('read')
   return value
 }

@@ -29,21 +29,21 @@ export function completePlaybook(
   const manager = base.hosts[sections.get('swarm') ?? sections.get('ucp') ?? sections.get('stacks') ?? '']
   if (usedSections.length > 0)
     addTodo(
-      `these tasks do by hand what ${usedSections.map(section => `'${section}:'`).join(', ')} can keep, upgrade and recover: for a cluster that runs, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes its sections, and for a new one \`runbook new\`; then add your stacks and the steps that are left`,
+      `the playbook's ${usedSections.map(section => `'${section}:'`).join(', ')} can replace these tasks, and also handle upgrades and recovery. For a running cluster, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes these sections; for a new cluster, use \`runbook new\`. Then add your stacks and the remaining steps`,
     )
   const hasTags = listAllSteps(steps).some(({ tags }) => tags !== undefined)
   const setsValues = report.entries.some(({ text }) => text === 'vars' || text === 'facts')
   if (hasTags && setsValues)
     addTodo(
-      'the values of set_fact, include_vars and commands that only read apply whichever tags are chosen',
+      'values from set_fact, include_vars and read-only commands are always set, whichever tags you select',
     )
   for (const name of unsetNames)
-    addTodo(`nobody sets it: write it here, or give it with --set ${name}=…`, ['vars', name])
+    addTodo(`this variable is never set: set it here, or pass --set ${name}=…`, ['vars', name])
   if (secrets.length > 0)
     addTodo(`secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)
   if (store.namesTreatedAsSecret.size > 0)
     addTodo(
-      `an encrypted file may set ${[...store.namesTreatedAsSecret].join(', ')}, so no readable value is used in its place; if it sets only some variables, import again and name them, as in --vault-vars 'vault_*,db_password'`,
+      `an encrypted file may set ${[...store.namesTreatedAsSecret].join(', ')}, so unencrypted values are ignored; to list the variables that the file really sets, import again with e.g. --vault-vars 'vault_*,db_password'`,
     )
   for (const [text, names] of report.differences)
     remarks.push({ path: ['steps'], text: `${text}: ${names.join(', ')}`, todo: true, isReported: true })

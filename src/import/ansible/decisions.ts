@@ -27,19 +27,20 @@ type SupportLookup = (name: string, value?: Json) => Decision | undefined
 
 const OWN_SSH = 'runbook has its own connections, and needs no Python on hosts'
 const OWN_OUTPUT = 'runbook has its own output and logs'
-const OWN_FACTS = 'runbook asks the hosts for the facts that the steps use'
-const ONLY_ANSIBLE = 'it concerns only how Ansible itself works'
-const NO_PLUGINS = 'no plugin is run: a task that needs one is named as not converted'
+const OWN_FACTS = 'runbook gathers the facts that the steps use automatically'
+const ONLY_ANSIBLE = "it affects only Ansible's internals"
+const NO_PLUGINS = 'runbook runs no plugins, and reports tasks that need one as not converted'
 const WINDOWS = 'runbook reaches only Linux hosts, over SSH'
 const FATAL = 'a failure stops the run on all hosts anyway'
-const SUDO = 'runbook becomes root by sudo with its own options, and from there any other user'
+const SUDO = 'runbook always runs sudo, with its own options, to become root, and switches user from there'
 const NO_LOG = 'plans and logs show the values of the step, except those given as secret(…)'
-const FORCED = 'after a failure, a restart that is due comes with the next resume or apply'
+const FORCED = 'after a failure, pending restarts run at the next `runbook resume` or `runbook apply`'
 const SSH_OPTIONS =
-  'options for ssh belong into ~/.ssh/config, which is read; a host to go through is its `jump`'
-const HOST_KEYS = "host keys are checked: 'hostKeys: accept-new' under 'ssh' accepts unknown ones"
-const PASSWORD = 'name the password, as in password: env:SSH_PASSWORD'
-const SUDO_PASSWORD = 'name the password, as in sudo: password, sudoPassword: env:SUDO_PASSWORD'
+  "put SSH options into ~/.ssh/config, which runbook reads; for a bastion, set the host's `jump`"
+const HOST_KEYS = "host keys are checked; to accept unknown keys, set 'hostKeys: accept-new' under 'ssh'"
+const PASSWORD = 'refer to the password as a secret, as in password: env:SSH_PASSWORD'
+const SUDO_PASSWORD =
+  'refer to the password as a secret, as in sudo: password, sudoPassword: env:SUDO_PASSWORD'
 const SHELL = 'commands are run by /bin/sh'
 
 export const decideTaskKeyword = createAnsibleSupportLookup([
@@ -56,12 +57,12 @@ export const decideTaskKeyword = createAnsibleSupportLookup([
   ['differs', NO_LOG, 'no_log=false'],
   ['differs', SUDO, 'become_method=sudo become_exe=sudo'],
   ['refused', SUDO, 'become_flags'],
-  ['refused', 'such a task changes nothing', 'check_mode=false'],
-  ['refused', "a group has 'mayFail'", 'ignore_unreachable=false'],
+  ['refused', 'a task in check mode changes nothing', 'check_mode=false'],
+  ['refused', "set 'mayFail' on a group of steps instead", 'ignore_unreachable=false'],
   ['refused', 'write the arguments in each task', 'module_defaults'],
-  ['refused', 'a host has one port', 'port=22'],
-  ['refused', "a group has 'atOnce'", 'throttle=0'],
-  ['refused', "a command has 'timeoutSeconds'", 'timeout=0'],
+  ['refused', 'runbook uses one SSH port per host', 'port=22'],
+  ['refused', "set 'atOnce' on a group of steps instead", 'throttle=0'],
+  ['refused', "set 'timeoutSeconds' on the command instead", 'timeout=0'],
 ])
 
 /** The keywords that only plays have. */
@@ -76,7 +77,7 @@ export const decidePlayKeyword = createAnsibleSupportLookup([
   ['differs', FORCED, 'force_handlers=false'],
   [
     'differs',
-    'nothing is asked, and no hash is applied: give other values than the defaults with --set',
+    'runbook does not prompt for values or hash them: override the defaults with --set',
     'vars_prompt',
   ],
 ])
@@ -91,17 +92,17 @@ export const decideSetting = createAnsibleSupportLookup([
   ],
   [
     'differs',
-    "the import has followed Ansible's default",
+    "the import assumed Ansible's default",
     `ansible_managed hash_behaviour=replace jinja2_native=false jinja2_extensions jinja2.* null_representation private_role_vars=false
     playbook_vars_root=top precedence error_on_undefined_vars=true error_on_missing_handler=true inject_facts_as_vars=true
     force_valid_group_names=never yaml_valid_extensions inventory_plugin_yaml.* inventory_ignore_* inventory.ignore_*
     vars_plugins vars_plugins_enabled url_lookup.*`,
   ],
-  ['differs', 'all steps run, unless the command line chooses some', 'tags.*'],
+  ['differs', 'all steps run, unless you select some on the command line', 'tags.*'],
   ['differs', NO_LOG, 'no_log=false'],
   ['differs', FORCED, 'force_handlers=false'],
   ['differs', SHELL, 'executable=/bin/sh'],
-  ['differs', "a command has 'timeoutSeconds', by default 600", 'task_timeout=0'],
+  ['differs', "set 'timeoutSeconds' on each command instead (default 600)", 'task_timeout=0'],
   ['differs', HOST_KEYS, 'host_key_checking=true *.host_key_checking=true *.host_key_auto_add=false'],
   ['differs', PASSWORD, 'ask_pass=false connection_password_file'],
   ['differs', SUDO_PASSWORD, '*.become_ask_pass=false become_password_file *_become_plugin.password'],
@@ -116,9 +117,9 @@ export const decideSetting = createAnsibleSupportLookup([
     SUDO,
     'su=false *.become_method=sudo *.become_exe=sudo *.become_flags su_become_plugin.* sudo_become_plugin.*',
   ],
-  ['none', 'encrypted files are not opened', 'ask_vault_pass vault_*'],
+  ['none', 'the import does not decrypt vault files', 'ask_vault_pass vault_*'],
   ['none', FATAL, 'any_errors_fatal'],
-  ['none', 'runbook itself decides which steps run side by side', 'forks strategy'],
+  ['none', 'runbook itself decides which steps run in parallel', 'forks strategy'],
   ['none', OWN_FACTS, 'fact_* facts_modules gather*'],
   [
     'none',
@@ -178,7 +179,7 @@ const decideUnprefixed = createAnsibleSupportLookup([
     SSH_OPTIONS,
     'paramiko_* ssh_args ssh_common_args ssh_executable ssh_extra_args ssh_pkcs11_provider',
   ],
-  ['differs', "the import has followed Ansible's default", 'lookup_url_* managed'],
+  ['differs', "the import assumed Ansible's default", 'lookup_url_* managed'],
   ['none', WINDOWS, 'psrp_* runas_* win_* winrm_*'],
   ['none', OWN_FACTS, 'facts_modules'],
   ['none', OWN_OUTPUT, 'no_target_syslog'],
@@ -207,7 +208,10 @@ export function reportDecision(subject: string, { effect, reason }: Decision): O
 
 export function reportAnsibleVariable(name: string, value: Json | undefined, inInventory: boolean): Outcome {
   if (!inInventory && isHonouredOnlyInInventory(name))
-    return reportDecision(`'${name}'`, differsFromAnsible('only the inventory says how a host is reached'))
+    return reportDecision(
+      `'${name}'`,
+      differsFromAnsible('connection settings are imported only from the inventory'),
+    )
   const decision = decideVariable(name, value) ?? differsFromAnsible('runbook does not know this variable')
   return reportDecision(`'${name}'`, decision)
 }

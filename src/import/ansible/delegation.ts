@@ -9,10 +9,10 @@ import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { selectHosts } from './vaultOverrides.ts'
 
-export const RUN_ONCE_IGNORED = "despite 'run_once', each host works out the value for itself"
+export const RUN_ONCE_IGNORED = "despite 'run_once', each host computes the value itself"
 
 const OUTSIDE_OF_PLAY =
-  "'delegate_to' a host outside of the play: name the hosts of the step, or 'drain' around a change behind a balancer"
+  "'delegate_to' names a host outside the play: set the step's 'hosts', or use 'drain' for a load balancer"
 
 /** Ansible modules that do the same on any machine. A task that runs one on localhost can run on a managed host instead. */
 const RUNS_ANYWHERE = /^(assert|fail|pause|uri)$/
@@ -33,7 +33,8 @@ export function placeTask(module: string, { delegate, scope, targets }: Inherite
     if (targets?.every(host => host === scope.fields.store.localHost))
       return { isOnLocalhost: false, guard: 'true' }
     if (!RUNS_ANYWHERE.test(module)) throw new UnsupportedError(RUNS_LOCALLY)
-    if (module === 'uri') scope.warn('the host asks the address, and not the machine that runs the playbook')
+    if (module === 'uri')
+      scope.warn('the request is sent from the host, not from the machine that runs the playbook')
     return { isOnLocalhost: true, guard: 'true' }
   }
   const requireHost = (name: string): string =>
@@ -70,10 +71,10 @@ export function applyDelegateToAndRunOnce(
     rejectValuesOfEachHost(steps, scope)
     if (!runsOnce || batches.length > 1)
       scope.warnOutcomeMayDiffer(
-        `the step runs once on ${delegate}, and the task once for each ${runsOnce ? 'batch' : 'host'}`,
+        `the step runs once on ${delegate}, whereas Ansible runs the task once per ${runsOnce ? 'batch' : 'host'}`,
       )
     else if (notifies)
-      scope.warnOutcomeMayDiffer('the handler follows on all hosts, and in Ansible on the first')
+      scope.warnOutcomeMayDiffer('the handler runs on all hosts; Ansible runs it only on the first')
   } else if (notifies)
     return steps.map(step => ({ ...step, when: allOf([selectHosts(hosts), step.when ?? 'true']) }))
   // If `--limit` excludes the first host, Ansible runs a `run_once` task on the next host. A step with `once: true` does the
@@ -98,7 +99,7 @@ export function applyDelegateToAndRunOnce(
 export function rejectValuesOfEachHost(converted: unknown, scope: Scope): void {
   if (usesHostSpecificValues(converted, scope.onAllHosts()))
     throw new UnsupportedError(
-      "'delegate_to' with values of each host: write a step on that host, with 'forEach' over 'hosts'",
+      "the delegated task uses per-host values: write a step on the delegate host, with 'forEach' over 'hosts'",
     )
 }
 

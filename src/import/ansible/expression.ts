@@ -34,7 +34,8 @@ const MAX_DEPTH = 50
 
 /** Parses a Jinja expression. Set `keepsBackslashes` inside YAML values, where Ansible does not treat backslashes as escapes. */
 export function parseJinjaExpression(source: string, keepsBackslashes = false): Expression {
-  if (source.length > MAX_LENGTH) throw new UnsupportedError(`an expression of ${source.length} characters`)
+  if (source.length > MAX_LENGTH)
+    throw new UnsupportedError(`an expression is too long (${source.length} characters)`)
   rejectUrlPassword(source)
   return new Parser(tokenize(source, keepsBackslashes), source.trim()).whole()
 }

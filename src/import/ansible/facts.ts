@@ -27,9 +27,9 @@ export interface Reading {
 }
 
 const READ_BEFORE_THE_RUN =
-  'the result is read when the plan is made, so it does not show what earlier steps of the same run change; if the command needs them, the plan is refused until they have been applied with --only'
+  'the result is read during planning, before earlier steps change anything; if the command depends on those steps, planning fails until you apply them with --only'
 const READ_BEFORE_EACH_USE =
-  'the result is read again before each step that uses it, so it changes if one of those steps changes it'
+  'the result is read again before each step that uses it, so its value can change during the run'
 
 export const SAVED_ON_HOST =
   'the step runs every time, and keeps its output for later steps under /var/lib/runbook/results, where only root can read it'
@@ -71,7 +71,7 @@ export class PlaybookFacts {
     const mentionsResult = (text: string): boolean => this.usesSavedResult(text)
     if (typeof step === 'string' ? mentionsResult(step) : needsFactAtPlanTime(step, mentionsResult))
       throw new UnsupportedError(
-        "an earlier step's output is known only during the run: it can stand in a condition, and unchanged in a command or a file's content",
+        "an earlier step's output is known only during the run: use it only in a condition, or unmodified in a command or a file's content",
       )
   }
 
@@ -194,7 +194,7 @@ export function withRuntimeItem<Step extends CustomStep>(converted: Step): Step 
   const isInScript = listInterpretedWords([argv].flat()).some(word => mentionsItem(JSON.stringify(word)))
   if (isInScript || needsFactAtPlanTime(step, mentionsItem))
     throw new UnsupportedError(
-      "the items are known only during the run: they can stand in a condition, and unchanged in a command's argv, env or stdin",
+      "the loop's items are known only during the run: use them only in a condition, or unmodified in a command's argv, env or stdin",
     )
   return step
 }

@@ -44,7 +44,7 @@ function moveFlagsIntoPattern(call: CallArguments): CallArguments {
   const [pattern, ...given] = call.given
   const flags = Object.entries({ i: ignorecase, m: multiline }).flatMap(([flag, argument]) => {
     if (argument !== undefined && argument.is !== 'value')
-      throw new UnsupportedError('a flag that is given by a variable')
+      throw new UnsupportedError("'ignorecase' and 'multiline' must be literal values, not variables")
     return argument?.value ? [flag] : []
   })
   if (pattern === undefined) return call
@@ -100,14 +100,16 @@ function translateOtherFilter(input: CelValue, name: string, call: CallArguments
       const parameterSpec = `indent=${name === 'to_yaml' ? 2 : 4} width=80 sort_keys=true`
       const [indent = input, , sorts = input] = bindCallArguments(name, parameterSpec, call, scope)
       scope.warn(
-        'YAML has the same data as with Ansible, but its quotes, indentation and line breaks can differ',
+        'the YAML output has the same data as with Ansible, but its quotes, indentation and line breaks can differ',
       )
       return createCall('toYaml', [requireOperand(input), indent, sorts], 'text')
     }
     case 'password_hash': {
       const [, variable] = /^secret\("env:(\w+)"\)$/.exec(input.cel) ?? []
       if (variable === undefined) throw new UnsupportedError(`the filter '${name}'`)
-      scope.warn(`no password is hashed: put the output of 'openssl passwd -6' into ${variable}_HASH`)
+      scope.warn(
+        `runbook does not hash passwords: put the output of 'openssl passwd -6' into ${variable}_HASH`,
+      )
       return createSecret(variable, 'hash')
     }
     default:
@@ -120,7 +122,7 @@ function translateCommentFilter(input: CelValue, call: CallArguments, scope: Sco
   const [opening = '', prefixOfStyle, closing = ''] = COMMENT_STYLES.get(style?.constant) ?? []
   const prefix = decoration?.constant === null ? prefixOfStyle : decoration?.constant
   if (typeof prefix !== 'string' || prefix.trim() === '' || prefixOfStyle === undefined)
-    throw new UnsupportedError("'comment' with these arguments")
+    throw new UnsupportedError("'comment' is not supported with these arguments")
   const quote = (text: string): string => createLiteral(text).cel
   const emptyLine = prefix.trimEnd()
   const [header, footer] = [`${opening}${emptyLine}\n`, `\n${emptyLine}${closing}`]
@@ -135,7 +137,7 @@ function translateRegexSearchWithGroup(input: CelValue, call: CallArguments, sco
   const [pattern, backreference] = bindCallArguments('regex_search', 'pattern group', call, scope)
   const asksForFirstGroup = /^\\+1$/.test(stringifyValue(backreference?.constant))
   if (pattern === undefined || !asksForFirstGroup)
-    throw new UnsupportedError("'regex_search' with these arguments")
+    throw new UnsupportedError("'regex_search' is not supported with these arguments")
   const allCaptures = createCall('findMatches', [toCelString(input, scope), toCelString(pattern, scope)])
   const listOfFirstCapture = `slice(${allCaptures.cel}, 0, 1)`
   return { cel: `(size(${listOfFirstCapture}) > 0 ? ${listOfFirstCapture} : null)` }
@@ -172,7 +174,7 @@ export function bindCallArguments(
   const hasUnknownKeyword = Object.keys(named).some(
     key => !declaredParameters.some(([parameter]) => parameter === key),
   )
-  const unsupported = new UnsupportedError(`'${functionName}' with these arguments`)
+  const unsupported = new UnsupportedError(`'${functionName}' is not supported with these arguments`)
   if (positional.length > declaredParameters.length || hasUnknownKeyword) throw unsupported
   return declaredParameters.map(([key = '', defaultJson], i) => {
     const argument = positional[i] ?? named[key]
@@ -191,7 +193,7 @@ export function translateDefault(
   const { definedIf = 'true', optional, onUse, ...value } = input
   const isStrict = replacesFalse?.constant === false
   if (!isStrict && replacesFalse?.constant !== true)
-    throw new UnsupportedError("'default' with these arguments")
+    throw new UnsupportedError("'default' is not supported with these arguments")
   if (isStrict && definedIf === 'true') return value
   // In `a | default(b) | default(c)`, the fallback `b` may be undefined too, so the result may still be undefined.
   const definedness =

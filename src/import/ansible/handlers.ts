@@ -95,7 +95,7 @@ export class Handlers {
     })
     const unhandled = this.pending.filter(notification => !handled.has(notification))
     for (const { topic, step, location } of unhandled) {
-      const text = `no handler that comes later is called '${topic}', so nothing follows the change`
+      const text = `no later handler is named '${topic}', so the notification triggers nothing`
       this.#report.addDifference(location, step, text, 'differs')
     }
     const refused = this.#refused
@@ -122,7 +122,7 @@ export function resolveHandlerNames(names: readonly Json[], scope: Scope): reado
     const possibleNames = scope.listTextsOf(convertString(text, scope))
     const dependsOnItem = scope.fields.loopVars.size > 0 && possibleNames.length > 1
     if (possibleNames.length === 0 || dependsOnItem)
-      throw new UnsupportedError(`the name of the handler '${text}' is not known yet`)
+      throw new UnsupportedError(`the handler name '${text}' cannot be resolved at import time`)
     return possibleNames
   })
 }

@@ -5,7 +5,7 @@ import { toRoleName } from './importInventory.ts'
 import type { Groups } from './inventory.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-export const RUNS_LOCALLY = 'it runs on this machine, and steps run on hosts'
+export const RUNS_LOCALLY = 'this runs on localhost, but runbook runs steps only over SSH'
 
 /** Splits a play's `hosts` into its terms, such as `web`, `!old` and `db[1:]`. */
 export function splitHostPattern(patterns: readonly string[], localHost?: string): readonly string[] {

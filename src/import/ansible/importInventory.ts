@@ -113,15 +113,15 @@ export function importInventory(
     if (key === ENCRYPTED_FILE_KEY || vault !== undefined) {
       const why =
         vault === undefined
-          ? `${variable.file ?? ''} is encrypted, and is not opened`
-          : `${vault} may override it, so it is not copied`
+          ? `${variable.file ?? ''} is encrypted, and the import does not decrypt it`
+          : `${vault} may override this variable`
       addToReport(place, variable, reportDropped(why))
       const text = vault === undefined ? why : `${key}: ${why}`
       remarks.push({ path: splitVarsPath(at), text, todo: true })
       return undefined
     }
     if (!keptValues.has(variable)) {
-      addToReport(place, variable, reportDropped('another value wins on every host'))
+      addToReport(place, variable, reportDropped('another definition overrides this variable on every host'))
       return undefined
     }
     const whole = expressions?.get(variable)
@@ -129,7 +129,7 @@ export function importInventory(
       addToReport(
         place,
         variable,
-        reportChanged('it reads a secret or a fact, so it is written where it is used'),
+        reportChanged('the variable reads a secret or a fact, so it is inlined wherever it is used'),
       )
       return undefined
     }
@@ -141,8 +141,12 @@ export function importInventory(
     }
     if (value === undefined) return undefined
     const isSame = canonicalJson(value) === canonicalJson(variable.value)
-    const outcome = isSame ? reportCopied(place) : reportChanged('expressions in our words')
-    addToReport(place, variable, lost.length > 0 ? reportChanged('without what is named above') : outcome)
+    const outcome = isSame ? reportCopied(place) : reportChanged('Jinja was rewritten as runbook expressions')
+    addToReport(
+      place,
+      variable,
+      lost.length > 0 ? reportChanged('copied without the parts that are reported above') : outcome,
+    )
     return value
   }
 
@@ -164,7 +168,7 @@ export function importInventory(
     const login = convertConnection(host, connectionVars, remarks)
     const fault = describeUnusableHost(host, login.address)
     if (fault !== undefined) {
-      const text = `${fault} here, so ${host} is left out: change it in the inventory, and import again`
+      const text = `${fault}, so ${host} is left out: correct the inventory, and import again`
       addToReport(`hosts.${host}`, at, reportDropped(text))
       remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
       continue
@@ -175,7 +179,7 @@ export function importInventory(
     const hostVarsFiles = listVarsFilesOf(varsFiles, 'hosts', host)
     const hostVars = convertLayers(`hosts.${host}.vars`, inventory.hosts.get(host), ...hostVarsFiles)
     const conflicts = resolveGroupConflicts(groups, roles, hostVars, effectiveVars, converted)
-    const text = `${conflicts.map(([key]) => key).join(', ')}: its groups do not agree, and this is the value that wins in Ansible`
+    const text = `${conflicts.map(([key]) => key).join(', ')}: this host's groups set different values; this is the value that Ansible uses`
     if (conflicts.length > 0) remarks.push({ path: ['hosts', host], text })
     const values = { ...hostVars, ...Object.fromEntries(conflicts) }
     hosts[host] = {
@@ -189,7 +193,10 @@ export function importInventory(
     addToReport(`hosts.${host}`, at, reportCopied(`hosts.${host}`))
   }
   for (const group of [...roles.keys()].filter(name => toRoleName(name) !== name))
-    remarks.push({ path: ['hosts'], text: `the group '${group}' is the role '${toRoleName(group)}' here` })
+    remarks.push({
+      path: ['hosts'],
+      text: `the inventory group '${group}' became the host role '${toRoleName(group)}'`,
+    })
   remarks.push({ path: ['steps'], text: 'add steps for these hosts', todo: true })
   const toSection = (at: string, values: VariableMap) => ({
     ...listVarsFiles(at),
@@ -217,8 +224,8 @@ export function importInventory(
 }
 
 function describeUnusableHost(name: string, address: string): string | undefined {
-  if (!HOST_NAME.test(name)) return `'${name}' cannot be the name of a host`
-  return ADDRESS.test(address) ? undefined : `'${address}' cannot be the address of a host`
+  if (!HOST_NAME.test(name)) return `'${name}' is not a valid host name in runbook`
+  return ADDRESS.test(address) ? undefined : `'${address}' is not a valid host address in runbook`
 }
 
 function isPlainText(name: string, { value }: InventoryValue): boolean {
@@ -321,11 +328,11 @@ function convertConnection(host: string, variables: VariableMap, remarks: Remark
   const user = readText(...TASK_USER_VARIABLES.login)
   const port = Number(readText('ansible_ssh_port', 'ansible_port') ?? 22)
   const isPort = Number.isInteger(port) && port > 0 && port <= MAX_PORT
-  if (!isPort) todo(`its port is no number from 1 to ${MAX_PORT}, and is left out: write it`)
+  if (!isPort) todo(`the SSH port is not a number from 1 to ${MAX_PORT}, and is left out: set it here`)
   const key = readText('ansible_ssh_private_key_file', 'ansible_private_key_file')
   const isRoot = user === undefined || user === 'root'
   if (findName('ansible_password', 'ansible_ssh_pass', 'ansible_ssh_password') !== undefined)
-    todo('it is logged in to by password: name it, as in password: env:SSH_PASSWORD')
+    todo('this host uses an SSH password: refer to it as a secret, as in password: env:SSH_PASSWORD')
   const hasPassword =
     findName('ansible_become_password', 'ansible_become_pass', 'ansible_sudo_pass') !== undefined
   if (hasPassword) todo('sudo asks for a password, which is read from SUDO_PASSWORD')

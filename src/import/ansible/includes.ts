@@ -85,7 +85,9 @@ export function listCandidates(
     const { cel, constant } = fromPlaybookValue(convertString(stripRoleOrPlaybookFolder(pattern), scope))
     const fileNames = scope.listTexts(cel)
     if (fileNames.length === 0)
-      throw new UnsupportedError(`the name '${pattern}' depends on values that are not known yet`)
+      throw new UnsupportedError(
+        `the file name '${pattern}' depends on values that are unknown at import time`,
+      )
     return fileNames.flatMap(name => {
       const when = constant === undefined ? buildConditionForIncludingFile(cel, name) : 'true'
       try {
@@ -99,9 +101,7 @@ export function listCandidates(
   if (files.length === 0 && isRequired) {
     const missing = new MissingFileError(names.join("' or '"))
     if (scope.fields.isUnconditional) throw missing
-    scope.warn(
-      `${missing.message}: the plan is refused where the condition holds, and Ansible fails there too`,
-    )
+    scope.warn(`${missing.message}: planning fails if the condition is true on a host, as Ansible would`)
   }
   return { files, isRequired }
 }

@@ -22,7 +22,7 @@ export function convertInventoryValue(name: string, value: Json): ConvertedValue
       lost.push({ path, why })
       return undefined
     }
-    if (current === null && path.length === 1) return drop('it has no value: write one, or leave it out')
+    if (current === null && path.length === 1) return drop('the variable has no value: set it, or delete it')
     const hasPassword = hasUrlPassword(key) || (typeof current === 'string' && hasUrlPassword(current))
     if (hasPassword || isSecretVariable(key, current)) return drop(SECRET_NOT_COPIED)
     if (Array.isArray(current))

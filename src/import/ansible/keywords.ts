@@ -93,20 +93,22 @@ const FREE_FORM = /^(command|shell|raw|script|meta|include|(include|import)_(tas
 /** Finds the module of a task, and accepts its arguments as a map or as a `key=value` string. */
 export function parseModuleCall(task: VariableMap): ModuleCall {
   const [key, another] = Object.keys(task).filter(name => !isKeyword(name) && !name.startsWith('with_'))
-  if (another !== undefined) throw new UnsupportedError(`it names two modules, '${key}' and '${another}'`)
+  if (another !== undefined)
+    throw new UnsupportedError(`the task names two modules, '${key}' and '${another}'`)
   const action = stringifyValue(task['action'] ?? task['local_action']).replace(
     /^\{\{ *ansible_pkg_mgr *\}\}/,
     'package',
   )
   const [, name = key, line] = /^([\w.]+)(?:\s+([^]*))?$/.exec(action) ?? []
-  if (name === undefined) throw new UnsupportedError(action === '' ? 'it names no module' : "'action'")
+  if (name === undefined) throw new UnsupportedError(action === '' ? 'the task names no module' : "'action'")
   const module = name.replace(
     /^(ansible\.(builtin|legacy|posix)|community\.(docker|general|mysql|postgresql))\./,
     '',
   )
   const given = line ?? task[name] ?? null
   const raw = typeof given === 'string' ? joinBackslashContinuedLines(given) : given
-  if (typeof task['args'] === 'string') throw new UnsupportedError("'args' that are given by a variable")
+  if (typeof task['args'] === 'string')
+    throw new UnsupportedError("'args' must be a literal map, not a variable")
   const extra = asMap(task['args'])
   if (typeof raw !== 'string') return { module, args: { ...extra, ...asMap(raw) } }
   if (FREE_FORM.test(module) && !/^(file|dir)=/.test(raw))
@@ -124,7 +126,7 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   rejectOrWarnOfKeywords(task, decideTaskKeyword, scope)
   if (task['async'] !== undefined) {
     if (!/^[1-9]\d*$/.test(stringifyValue(task['poll'] ?? 1)))
-      throw new UnsupportedError("'async' without waiting for the task")
+      throw new UnsupportedError("'async' with 'poll: 0' is not supported")
     scope.warn("'async' is left out: the step has its own time limit")
   }
   if (evaluateBooleanKeyword(task, 'delegate_facts', scope) === true)
@@ -135,7 +137,7 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const becomes = evaluateBooleanKeyword(task, 'become', scope) ?? evaluateBooleanKeyword(task, 'sudo', scope)
   if (becomes === undefined && !inherited.becomes && task['sudo_user'] !== undefined)
     scope.warnOutcomeMayDiffer(
-      "'sudo_user' without 'sudo' changes no user here, and does in some versions of Ansible",
+      "'sudo_user' without 'sudo' is ignored; some versions of Ansible switch to that user",
     )
   const env = convertEnvironment(task['environment'], scope)
   const login = evaluateKeywordAtImport('remote_user', task['remote_user'], scope)
@@ -191,11 +193,11 @@ export function evaluateKeywordAtImport(
     translateIfSingleExpression(given, scope) ?? fromPlaybookValue(convertString(given, scope))
   const valueOnAllHosts = scope.evaluateIfSameEverywhere(cel)
   if (valueOnAllHosts === undefined || isObject(valueOnAllHosts))
-    throw new UnsupportedError(`'${key}' that is given by an expression`)
+    throw new UnsupportedError(`an expression is not supported as the value of '${key}'`)
   const dependsOnVariables = constant === undefined
   if (dependsOnVariables)
     scope.warn(
-      `'${key}' is ${stringifyValue(valueOnAllHosts)} by today's values, and does not follow a change of them`,
+      `'${key}' is fixed to ${stringifyValue(valueOnAllHosts)}, its value at import time, even if the variables change`,
     )
   return valueOnAllHosts ?? undefined
 }
@@ -230,7 +232,7 @@ function convertEnvironment(value: Json | undefined, scope: Scope): InheritedCon
     if (typeof item === 'boolean') return item ? 'True' : 'False'
     const expression = translateIfSingleExpression(stringifyValue(item), scope)
     if (expression?.mayBeOmitted !== true) return convertString(stringifyValue(item), scope)
-    scope.warn('an environment variable that Ansible omits is empty here')
+    scope.warn("an environment variable set to 'omit' becomes empty instead of unset")
     return `\${{ text(${expression.cel}) }}`
   }
   return mapValues(value, toEnvironmentText)
@@ -261,16 +263,19 @@ export function convertUntil(
 ): Pick<CustomStep, 'retries' | 'retryDelaySeconds'> {
   if (task['until'] === undefined) {
     if (task['retries'] !== undefined)
-      scope.warnOutcomeMayDiffer("'retries' without 'until' is left out, as by Ansible before 2.16")
+      scope.warnOutcomeMayDiffer("'retries' without 'until' is ignored, as in Ansible before 2.16")
     return {}
   }
   if (!UNTIL_SUCCESS.test(asList(task['until']).map(stringifyValue).join(' and ')))
-    throw new UnsupportedError("'until': 'retries' tries again what failed, and 'waitFor' waits")
+    throw new UnsupportedError(
+      "this 'until' is not supported: use 'retries' to repeat a failed step, or a 'waitFor' step",
+    )
   const [retries = ANSIBLE_DEFAULT_RETRIES, retryDelaySeconds] = (['retries', 'delay'] as const).map(key => {
     const value = evaluateKeywordAtImport(key, task[key], scope)
     if (value === undefined) return undefined
-    if (!(Number(value) >= 0)) throw new UnsupportedError(`'${key}' is no number`)
-    if (Number(value) > LIMITS[key]) scope.warnOutcomeMayDiffer(`'${key}' is cut to ${LIMITS[key]}`)
+    if (!(Number(value) >= 0)) throw new UnsupportedError(`'${key}' is not a number`)
+    if (Number(value) > LIMITS[key])
+      scope.warnOutcomeMayDiffer(`'${key}' is reduced to the maximum, ${LIMITS[key]}`)
     return Math.min(Math.ceil(Number(value)), LIMITS[key])
   })
   return omitUndefined({ retries, retryDelaySeconds })

@@ -58,7 +58,8 @@ function parseJinjaHeaderOptions(settings: string): Partial<WhitespaceOptions> {
   return Object.fromEntries(
     settings.split(',').map(setting => {
       const [, name, value] = /^\s*(trim|lstrip)_blocks\s*:\s*(True|False|"[Tt]rue")\s*$/.exec(setting) ?? []
-      if (name === undefined) throw new UnsupportedError(`the setting '${setting.trim()}' in the first line`)
+      if (name === undefined)
+        throw new UnsupportedError(`the setting '${setting.trim()}' in the '#jinja2:' line is not supported`)
       return [`${name}Blocks`, value !== 'False']
     }),
   )
@@ -241,7 +242,7 @@ function writeLet(variable: string, cel: string): string {
 
 /** Values other than strings and numbers go through runbook's `text` filter, which prints them as Jinja does. */
 function writeLiquidOutputTag({ cel, constant, kind, mayBeOmitted }: CelValue): string {
-  if (mayBeOmitted) throw new UnsupportedError("'omit' in a template")
+  if (mayBeOmitted) throw new UnsupportedError("'omit' is not supported in a template")
   const printsAsIs = kind === 'text' || kind === 'number'
   if (printsAsIs && constant !== undefined && !/[{}]/.test(stringifyValue(constant)))
     return stringifyValue(constant)

@@ -35,7 +35,7 @@ export function translateListFilter(
       return { cel: `${texts.cel}.join(${toCelString(separator, scope).cel})`, kind: 'text' }
     }
     case 'sort': {
-      if (call.given.length > 0) throw new UnsupportedError("'sort' with these arguments")
+      if (call.given.length > 0) throw new UnsupportedError("'sort' is not supported with these arguments")
       const [attribute] = bindCallArguments(name, 'attribute=null', call, scope)
       const keys = mapItems((item, inner) => translateAttributePath(item, attribute, inner).cel)
       return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
@@ -80,7 +80,7 @@ function markCelVariableAsUsed(variable: string, scope: Scope): Scope {
 function translateAttributePath(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {
   if (attribute === undefined || attribute.constant === null) return item
   if (attribute.constant === undefined)
-    throw new UnsupportedError("an 'attribute' that is given by a variable")
+    throw new UnsupportedError("'attribute' must be a literal value, not a variable")
   const keys = stringifyValue(attribute.constant).split('.')
   const toKeyOrIndex = (key: string): CelValue => createLiteral(/^\d+$/.test(key) ? Number(key) : key)
   return keys.reduce((container, key) => translateMember(container, toKeyOrIndex(key), scope), item)
@@ -119,6 +119,6 @@ function translateSelectFilter(
 
 function requireLiteralFilterName(node: Expression): string {
   if (node.is !== 'value' || typeof node.value !== 'string')
-    throw new UnsupportedError('a filter or test that is named by a variable')
+    throw new UnsupportedError('the name of a filter or test must be literal, not a variable')
   return node.value.replace(/^ansible\.builtin\./, '')
 }

@@ -16,7 +16,7 @@ export function convertLoopList(key: string, source: Json, scope: Scope): Json {
   if (key === 'with_fileglob') return asList(source).flatMap(pattern => listMatchingFiles(pattern, scope))
   const whole = typeof source === 'string' ? translateIfSingleExpression(source, scope) : undefined
   if (key === 'loop' && whole?.hasTuples) {
-    scope.warn('a pair that is printed as a whole has square brackets')
+    scope.warn('a tuple is printed with square brackets instead of parentheses')
     return wrap(whole.cel)
   }
   const converted = convertValue(source, scope, ['item'])
@@ -29,14 +29,14 @@ export function convertLoopList(key: string, source: Json, scope: Scope): Json {
     case 'with_dict': {
       const wantedKind = key === 'with_dict' ? 'map' : 'list'
       if (kind !== undefined && kind !== wantedKind)
-        throw new UnsupportedError(`'${key}' over a value that is not a ${wantedKind}`)
+        throw new UnsupportedError(`'${key}' needs a ${wantedKind} to loop over`)
       return converted
     }
     case 'with_items':
     case 'with_flattened': {
       if (typeof source === 'string' && !source.includes('{{'))
         throw new UnsupportedError(
-          `'${key}: ${source}' is one item to Ansible, not a variable: write "{{ ${source} }}"`,
+          `'${key}: ${source}' is a single literal item in Ansible, not a variable: write "{{ ${source} }}"`,
         )
       const levels = key === 'with_items' ? 1 : 99
       if (kind !== 'list') return wrap(`flatten(flatten([${value.cel}], 1), ${levels})`)
@@ -82,7 +82,7 @@ function convertSequence(line: string, scope: Scope): Json {
   const [, prefix, suffix = ''] = /^([^%{]*)%d([^%{]*)$/.exec(format) ?? []
   const limit = end ?? count
   if (rest !== '' || prefix === undefined || limit === undefined || Object.keys(others).length > 0)
-    throw new UnsupportedError("'with_sequence' with these arguments")
+    throw new UnsupportedError("'with_sequence' is not supported with these arguments")
   const [from, to] = [start, limit].map(text => `toInt(${fromPlaybookValue(convertString(text, scope)).cel})`)
   const name = `${createLiteral(prefix).cel} + toText(at) + ${createLiteral(suffix).cel}`
   return wrap(`range(${from}, ${to} + ${end === undefined ? from : '1'}).map(at, ${name})`)
@@ -96,7 +96,7 @@ function listMatchingFiles(given: Json, scope: Scope): readonly string[] {
   const { files, role } = scope.fields
   const pattern = stripRoleOrPlaybookFolder(stringifyValue(given))
   if (/[[{]/.test(pattern) || /[*?]/.test(dirname(pattern)))
-    throw new UnsupportedError(`'with_fileglob' with the pattern '${pattern}'`)
+    throw new UnsupportedError(`the 'with_fileglob' pattern '${pattern}' is not supported`)
   const source = basename(pattern)
     .replaceAll(/[^\w*?]/g, '\\$&')
     .replaceAll('?', '.')
@@ -113,7 +113,7 @@ function listMatchingFiles(given: Json, scope: Scope): readonly string[] {
     })
     .filter(matches => matches.length > 0)
   scope.warn(
-    `the items are the ${paths.length} files that match today, in the order of their names and with relative paths`,
+    `the loop is fixed to the ${paths.length} files that matched at import time, sorted by name, with relative paths`,
   )
   return paths
 }

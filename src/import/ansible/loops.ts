@@ -39,7 +39,8 @@ export interface Loop {
 
 export function findLoopKey(task: VariableMap): string | undefined {
   const [key, secondKey] = Object.keys(task).filter(name => name === 'loop' || name.startsWith('with_'))
-  if (secondKey !== undefined) throw new UnsupportedError(`two loops, '${key ?? ''}' and '${secondKey}'`)
+  if (secondKey !== undefined)
+    throw new UnsupportedError(`the task has two loops, '${key ?? ''}' and '${secondKey}'`)
   return key
 }
 
@@ -51,7 +52,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   const { loop_var: variable = 'item', index_var: indexVariable, label, pause, ...more } = loopControl
   const [unsupported] = Object.keys(more)
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
-  if (pause !== undefined) scope.warn('there is no pause between the items')
+  if (pause !== undefined) scope.warn("the loop's 'pause' between items is ignored")
   const given = convertLoopList(key, task[key] ?? null, scope)
   const isNested = scope.fields.loopVars.size > 0
   const isIndexed = isNested || indexVariable !== undefined
@@ -59,7 +60,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   const isCommand = Object.keys(task).some(name => /(?:^|\.)(?:command|shell)$/.test(name))
   if (isCommand && !isIndexed && isLinesOfFact(given) && facts.usesSavedResult(given)) {
     scope.warn(
-      "each line is one argument, even with blanks, and more than 100 lines fail the run: 'maxItems' allows more",
+      "each line stays one argument, even with spaces; more than 100 lines fail the run unless you raise 'maxItems'",
     )
     const loopVars = new Map([[stringifyValue(variable), { cel: 'item', kind: 'text' } as const]])
     const itemScope = scope.bindToEachItem('item', fromPlaybookValue(given).cel).with({ loopVars })
@@ -122,7 +123,9 @@ export function inheritIntoLoop(outer: InheritedContext, loop: Loop, outerWhen: 
   if (!isNested) return { ...outer, scope: loop.scope }
   const userOrEnvUsesOuterItem = /\bitem\b/.test(JSON.stringify([outer.user, outer.env]))
   if (userOrEnvUsesOuterItem)
-    throw new UnsupportedError("a loop below 'become_user' or 'environment' that depends on an outer loop")
+    throw new UnsupportedError(
+      "a nested loop is not supported if 'become_user' or 'environment' uses the outer loop's item",
+    )
   const allOuterConditions = (): string => loop.renameItemToOuterItem(outerWhen)
   return { ...outer, scope: loop.scope, when: [allOuterConditions] }
 }

@@ -34,7 +34,7 @@ export function bindMacroArguments(
     const argument = given[i] ?? named[name] ?? fallback
     if (argument === undefined) return [name, { cel: `refuse("${name} is not defined")`, definedIf: 'false' }]
     if (argument === fallback && JSON.stringify(fallback).includes('"is":"name"'))
-      throw new UnsupportedError(`the default of '${name}' names a variable`)
+      throw new UnsupportedError(`the default of the macro argument '${name}' must not be a variable`)
     return [name, translateExpression(argument, scope.with({ isUnconditional: false }))]
   })
 }

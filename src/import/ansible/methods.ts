@@ -48,7 +48,7 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
   const { of: callee, given } = call
   if (callee.is === 'name') return translateRangeOrLookup(callee.name, call, scope)
   if (callee.is !== 'member' || callee.at.is !== 'value')
-    throw new UnsupportedError('a call of a computed function')
+    throw new UnsupportedError('calling the result of an expression is not supported')
   const name = String(callee.at.value)
   const receiver = translateExpression(callee.of, scope)
   if (name === 'split' && given.length === 0)
@@ -63,7 +63,7 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
     return translateFilter(member, 'default', { given: [fallback], named: {} }, scope)
   }
   const method = getOwn(PYTHON_METHODS, name)
-  if (method === undefined) throw new UnsupportedError(`a call of '${name}'`)
+  if (method === undefined) throw new UnsupportedError(`calling '${name}' is not supported`)
   return fillCelTemplate(method, receiver, bindCallArguments(name, method[0], call, scope), scope)
 }
 
@@ -76,13 +76,14 @@ function translateRangeCall(call: CallArguments, scope: Scope): CelValue {
 function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope): CelValue {
   if (name === 'range') return translateRangeCall(call, scope)
   const [plugin] = call.given
-  if (name !== 'lookup' || plugin?.is !== 'value') throw new UnsupportedError(`a call of '${name}'`)
+  if (name !== 'lookup' || plugin?.is !== 'value')
+    throw new UnsupportedError(`calling '${name}' is not supported`)
   const kind = String(plugin.value).replace('ansible.builtin.', '')
   if (!/^(env|file|template|vars)$/.test(kind)) throw new UnsupportedError(`the lookup '${plugin.value}'`)
   const [, term = createLiteral('')] = bindCallArguments(name, 'plugin term', call, scope)
   if (kind === 'vars') return translateDynamicVariableLookup(term, scope)
   if (term.constant === undefined)
-    throw new UnsupportedError(`the lookup '${kind}' of a name that is given by a variable`)
+    throw new UnsupportedError(`the '${kind}' lookup needs a literal name, not a variable`)
   const text = stringifyValue(term.constant)
   if (kind === 'template') return translateTemplateLookup(text, scope)
   return kind === 'env' ? askUserForEnvValue(text, scope) : createLiteral(readPublicKeyFile(text, scope))
@@ -95,7 +96,7 @@ function askUserForEnvValue(name: string, scope: Scope): CelValue {
   const { store } = scope.fields
   const wasAlreadyRequired = store.unsetVariables.get(variable) === 'needed'
   store.requireInput(variable)
-  scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
+  scope.warn(`${name} is not read from the environment, but from the playbook variable '${variable}'`)
   const onUse: CelValue['onUse'] = use => {
     // Ansible gives an empty text for a variable that is not in the environment.
     if (use === 'guarded' && !wasAlreadyRequired) store.makeInputDefaultToEmpty(variable)
@@ -107,7 +108,7 @@ function translateTemplateLookup(name: string, scope: Scope): CelValue {
   const { resolving } = scope.fields
   const text = scope.readFile(name, 'templates')
   if (text === undefined || resolving.includes(name)) throw new UnsupportedError(`'${name}' cannot be read`)
-  const unsupported = new UnsupportedError(`the lookup of the template '${name}'`)
+  const unsupported = new UnsupportedError(`the 'template' lookup of '${name}' is not supported`)
   // The template is converted with the rules for a string inside a task. Reject the cases in which Ansible's lookup differs: it
   // parses output that looks like a list or a map, and it handles backslashes differently.
   const looksLikeListOrMap = /^(\[|\{(?![{%#]))/.test(text)
@@ -126,6 +127,6 @@ function readPublicKeyFile(name: string, scope: Scope): string {
   const onlyPublicKeysAndCertificates =
     /^(\s*(#.*|.*\b(ssh|ecdsa|sk)-[\w@.-]+ AAAA.*|-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----)\n?)+$/
   if (!onlyPublicKeysAndCertificates.test(text.trimEnd()))
-    throw new UnsupportedError(`'${name}' has other lines than public keys, and ${SECRET_NOT_COPIED}`)
+    throw new UnsupportedError(`'${name}' contains more than public keys, and ${SECRET_NOT_COPIED}`)
   return text.trimEnd()
 }

@@ -91,7 +91,10 @@ export function assignVariable(
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
   // A `set_fact` may overwrite a `register` variable, as in `node: "{{ node.stdout }}"`. On hosts that skip the task, Ansible
   // keeps the whole result object. runbook has no such object, so using the variable on those hosts is an error.
-  const kept = current && hasOnlyFields(current) ? createRefusal(`${name} is a task's result here`) : current
+  const kept =
+    current && hasOnlyFields(current)
+      ? createRefusal(`${name} is a registered task result on this host, which runbook cannot use as a value`)
+      : current
   const choice = storeIfElseVariable(name, [branch], kept ?? UNDEFINED, scope)
   const earlier = store.setByTasks.get(name)
   const earlierWhen =
@@ -167,7 +170,9 @@ function splitDefinitionAroundSecrets(name: string, definition: JsonOrCel): CelV
   const text = 'json' in definition ? definition.json : undefined
   const isInsideListMapOrExpression = typeof text !== 'string'
   if (isInsideListMapOrExpression)
-    throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
+    throw new UnsupportedError(
+      `'${name}' embeds a secret in a longer string, which a runbook variable cannot do`,
+    )
   return splitTextAroundSecrets(text)
 }
 
@@ -249,7 +254,7 @@ function resolveFromPlainVars(
     const converted = convertVariableValue(name, values[name] ?? null, inner)
     return [fileCondition, inlineOrSave(`${name}_${file.replace(/\.\w+$/, '')}`, converted, scope)]
   })
-  const noFile = createRefusal(`no file of variables fits this system, for ${name}`)
+  const noFile = createRefusal(`${name} has no value: no variables file matches this system`)
   const skipped: readonly Branch[] = when === 'true' ? [] : [[negate(when), before]]
   return storeIfElseVariable(name, [...skipped, ...branches], isRequired ? noFile : before, scope)
 }
@@ -283,7 +288,7 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   if (fallback === undefined && owners.every(([, values]) => isSecretVariable(name, values[name] ?? null))) {
     if (new Set(owners.map(([, values]) => values[name])).size > 1)
       scope.warn(
-        `the secret '${name}' differs between hosts, and all hosts get it from one environment variable here`,
+        `the secret '${name}' differs between hosts, but all hosts now read it from the same environment variable`,
       )
     return { ...createSecret(name), ...(!isEverywhere && { definedIf: selectHosts(ownerNames) }) }
   }

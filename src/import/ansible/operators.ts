@@ -142,7 +142,9 @@ export function fillFormat(
   values: readonly CelValue[],
   scope: Scope,
 ): CelValue {
-  const unsupported = new UnsupportedError(`a format with other places than ${style === '%' ? '%s' : '{}'}`)
+  const unsupported = new UnsupportedError(
+    `a format string may contain only the placeholder ${style === '%' ? '%s' : '{}'}`,
+  )
   if (typeof format !== 'string') throw unsupported
   const placeholderSyntax = style === '%' ? /%s/g : /\{\d*\}/g
   const placeholders = format.match(placeholderSyntax) ?? []

@@ -12,11 +12,12 @@ export function asEvaluatedOnHost(value: CelValue, hostName: string, scope: Scop
   const { store } = scope.fields
   const host = store.hosts.find(({ view }) => view.name === hostName)
   if (host === undefined)
-    throw new UnsupportedError(`a value of '${hostName}', which is no host of the playbook`)
+    throw new UnsupportedError(`a value is read from '${hostName}', which is not a host of the playbook`)
   const rewriteReference = (root: string, name: string, isTest: boolean): string | undefined => {
     if (root === 'facts') return store.facts.askOn(name, hostName)
     if (root === 'host') return createLiteral(host.view[name as 'name']).cel
-    if (root === 'machine') throw new UnsupportedError('a value that depends on the system of another host')
+    if (root === 'machine')
+      throw new UnsupportedError("a value that depends on another host's system facts is not supported")
     const definition = host.vars[name] ?? store.playbookVars[name]
     const variesByHost = store.hosts.some(({ vars }) => Object.hasOwn(vars, name))
     if (!variesByHost && !JSON.stringify(definition ?? null).includes('${{')) return undefined
@@ -29,7 +30,8 @@ export function asEvaluatedOnHost(value: CelValue, hostName: string, scope: Scop
       const [test, root, optional, name = '', end = ''] = parts
       const rewritten = root && rewriteReference(root, name, test !== undefined)
       if (rewritten === undefined) return whole
-      if (optional || (test && !end)) throw new UnsupportedError(`'${name}' of another host`)
+      if (optional || (test && !end))
+        throw new UnsupportedError(`reading '${name}' from another host is not supported in this form`)
       return test ? rewritten : rewritten + end
     })
   const { cel, definedIf, condition, readField, optional, ...rest } = value

@@ -46,9 +46,9 @@ export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, re
       ? undefined
       : fallBackIfUnsupported(undefined, () => definePathExistsFact(context, path, true))
     if (existsCondition === undefined) {
-      const verb = key === 'creates' ? 'make' : 'remove'
+      const verb = key === 'creates' ? 'create' : 'remove'
       remark(
-        `the step fails if its command does not ${verb} the path under '${key}': if that is a mere guard, make it a 'when' on a fact`,
+        `the step fails if its command does not ${verb} the path under '${key}': if the path is only meant to skip the command, test a fact in 'when' instead`,
       )
       continue
     }

@@ -41,7 +41,7 @@ function readFollowLinksOption(args: ModuleArgs): boolean {
 
 function readPathArgument(args: ModuleArgs): string {
   const path = args.requireText('path', 'dest', 'name', 'src')
-  if (path.startsWith('~')) throw new UnsupportedError("a path that begins with '~'")
+  if (path.startsWith('~')) throw new UnsupportedError("a path that begins with '~' is not supported")
   return path
 }
 
@@ -67,7 +67,7 @@ const readFind: Reader = (args, context) => {
       : ['-name', pattern]
   const matchAny = (patterns: readonly string[] = []): readonly string[] => {
     if (patterns.some(pattern => context.scope.listValuesOf(pattern).some(Array.isArray)))
-      throw new UnsupportedError('a variable contains a list of patterns')
+      throw new UnsupportedError('a list of patterns in a variable is not supported')
     return ['(', ...patterns.flatMap(pattern => [...matchOne(pattern), '-o']), '-false', ')']
   }
   const type = args.choice('file_type') ?? 'file'
@@ -87,9 +87,7 @@ const readFind: Reader = (args, context) => {
       : []),
   ]
   const paths = defineFact(context, shellScript('LC_ALL=C.UTF-8 find "$@" -print | sort', ...words), 'text')
-  context.scope.warn(
-    "the files that are found come in the order of their paths, and have only the key 'path'",
-  )
+  context.scope.warn("the files found are sorted by path, and have only the key 'path'")
   return createTaskResult(context, {
     ...succeeded,
     files: () => ({ cel: `lines(${paths}).map(found, {"path": found})`, kind: 'list' }),
@@ -130,7 +128,7 @@ const readGetent: Reader = (args, context) => {
   const rows = `lines(${read?.defineOutputFact(argv, 'text').cel ?? defineFact(factContext, argv, 'text')})`
   const entry = '[dyn(row.split(":")[0]), row.contains(":") ? dyn(slice(row.split(":"), 1, null)) : null]'
   if (context.afterFailure !== 'next task')
-    context.scope.warn('a missing entry stops the run only where a later step uses it')
+    context.scope.warn("a missing 'getent' entry stops the run only if a later step uses it")
   return storeGatheredAnsibleFact(factContext.name, `toMap(${rows}.map(row, ${entry}))`, context, read)
 }
 
@@ -179,10 +177,10 @@ const readUri: Reader = (args, context) => {
   )
   const [json, text] = [defineOutputFact(argv, 'json'), defineOutputFact(argv, 'text', '_content')]
   context.scope.warn(
-    'each host asks the address when the plan is made, if a step uses the answer, and white space around the answer is dropped',
+    'if a step uses the response, each host requests the URL during planning; whitespace around the response is trimmed',
   )
   if (context.afterFailure === 'next task')
-    context.scope.warn("the body of an error is not read: 'json' and 'content' are undefined then")
+    context.scope.warn("the body of an HTTP error is not read, so 'json' and 'content' are undefined then")
   return createTaskResult(context, {
     failed,
     json: () => json,
@@ -206,7 +204,7 @@ const readDockerHost: Reader = (args, context) => {
   const { failed, defineOutputFact } = defineExitCodeFact(context, ['docker', 'version'])
   const info = defineOutputFact(['docker', 'info', '--format', '{{json .}}'], 'json')
   if (context.afterFailure !== 'next task')
-    context.scope.warn('an engine that does not answer stops the run only where a later step uses the answer')
+    context.scope.warn('an unreachable Docker Engine stops the run only if a later step uses the result')
   return createTaskResult(context, { failed, host_info: () => ({ ...info, kind: 'map' }) })
 }
 
@@ -225,7 +223,8 @@ const READERS: { readonly [module: string]: Reader } = {
 
 /** Converts a looped Ansible `stat` task to a single playbook fact that describes all the paths. */
 function convertLoopedStatTask(task: VariableMap, args: ModuleArgs, context: ResultContext): CelValue {
-  if (task['when'] !== undefined) throw new UnsupportedError("'stat' in a loop with a condition")
+  if (task['when'] !== undefined)
+    throw new UnsupportedError("'stat' with both a loop and 'when' is not supported")
   const path = stringifyValue(args.take('path', 'dest', 'name'))
   const { items, values } = translateLoopToCel(task, context.scope, itemScope =>
     fromPlaybookValue(convertString(path, itemScope)),
@@ -259,9 +258,9 @@ export function readModuleResult(
   const hasLoop = findLoopKey(task) !== undefined
   const isRepeated = context.scope.fields.loopVars.size > 0 || task['until'] !== undefined
   if (isHandler || isRepeated || (hasLoop && module !== 'stat'))
-    throw new UnsupportedError(`'${module}' in a loop or a handler`)
+    throw new UnsupportedError(`'${module}' is not supported in a loop or a handler`)
   if (task['failed_when'] !== undefined && context.afterFailure !== 'next task')
-    throw new FailsByOutputError(`'failed_when' of '${module}' in this form`)
+    throw new FailsByOutputError(`this form of 'failed_when' is not supported for '${module}'`)
   const args = new ModuleArgs(values, context.scope)
   try {
     const value = hasLoop ? convertLoopedStatTask(task, args, context) : read(args, context)

@@ -53,7 +53,11 @@ export class ImportReport {
     this.count(location, true)
   }
 
-  addUnneeded(location: SourceLocation, title: string, why = 'its condition holds on no Linux host'): void {
+  addUnneeded(
+    location: SourceLocation,
+    title: string,
+    why = "the task's condition is never true on a Linux host",
+  ): void {
     this.add(location, title, reportChanged(`no step is needed: ${why}`))
   }
 

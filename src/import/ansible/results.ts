@@ -45,7 +45,7 @@ export function createTaskResult(
     const translateField = getOwn(fieldTranslators, fieldName)
     if (translateField === undefined)
       throw new UnsupportedError(
-        `'${name}.${fieldName}' is what an earlier task found: ask for it with 'facts'`,
+        `'${name}.${fieldName}' is the result of an earlier task: query the value with a command under 'facts'`,
       )
     const value = cache.getOrInsertComputed(fieldName, translateField)
     if (runCondition === 'true') return value
@@ -77,7 +77,7 @@ export function defineFact(
   if (scope.onAllHosts().isKnownFromInventory(cel)) return define(argv)
   const commands = scope.listValues(cel)
   if (commands.length === 0 || commands.length > 8)
-    throw new UnsupportedError('the command that reads depends on values that only the host can tell')
+    throw new UnsupportedError('the read-only command depends on values that are known only on the host')
   const varying = fromPlaybookValue(argv.filter(word => word.includes('${{')))
   const pick = (command: Json): Json =>
     (command as readonly Json[]).filter((_, i) => argv[i]?.includes('${{'))
@@ -117,14 +117,14 @@ export function defineExitCodeFact(context: ResultContext, testCommand: readonly
   const outputCondition = playIgnoresFailure ? negate(failedCondition) : 'true'
   if (afterFailure === 'rescue')
     scope.warnOutcomeMayDiffer(
-      "the task only reads and became a fact, so its failure does not lead to 'rescue'",
+      "this read-only task was converted to a fact, so its failure does not trigger 'rescue'",
     )
   const defineOutputFact: FallibleRead['defineOutputFact'] = (argv, format, suffix) => {
     if (!playIgnoresFailure) return { cel: defineFact(context, argv, format, suffix) }
     // If the command of a fact fails, planning fails, even if the steps that use the fact are skipped. So print `{}` on failure.
     const neverFailingArgv = shellScript('"$@" || echo {}', ...argv)
     const output = { cel: defineFact(context, neverFailingArgv, format, suffix) }
-    const errorIfUsed = createRefusal(`'${name}' has failed, and has no answer`)
+    const errorIfUsed = createRefusal(`the task that registers '${name}' failed, so it has no result`)
     return { ...createCelTernary(outputCondition, output, errorIfUsed), definedIf: outputCondition }
   }
   return { failed: () => createCondition(failedCondition), outputCondition, defineOutputFact }
@@ -159,7 +159,8 @@ export function convertStatTask(context: ResultContext, path: string, followsLin
     const kind = STAT_KINDS.get(name)
     if (name === 'exists') return { ...exists, ...(context.when !== 'true' && { definedIf: context.when }) }
     if (name === 'path') return { ...fromPlaybookValue(path), definedIf: exists.cel }
-    if (kind === undefined) throw new UnsupportedError(`'${name}' of the module 'stat'`)
+    if (kind === undefined)
+      throw new UnsupportedError(`the field '${name}' of a 'stat' result is not supported`)
     return {
       cel: `${stat}.${name}`,
       kind,
@@ -178,7 +179,7 @@ export function convertSlurpTask(context: ResultContext, path: string): CelValue
   const content = defineOutputFact(printAsBase64, 'text')
   const ansibleWouldStopAtOnce = context.afterFailure === undefined
   if (ansibleWouldStopAtOnce)
-    context.scope.warn('a missing file stops the run only where a later step uses its content')
+    context.scope.warn('a missing file stops the run only if a later step uses its content')
   return createTaskResult(context, { failed, content: () => ({ ...content, kind: 'text' }) })
 }
 

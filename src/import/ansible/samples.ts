@@ -59,8 +59,9 @@ export class Sampler {
 
   #evaluate(cel: string, situation: SampleContext, depth = 0): Data {
     const { host, system, locals } = situation
-    if (depth > 50) throw new StepError('RB0930', [], 'variables refer to each other')
-    if (system === undefined && cel.includes('facts.ansible_')) throw new UndecidedError('a fact is needed')
+    if (depth > 50) throw new StepError('RB0930', [], 'variables refer to each other in a loop')
+    if (system === undefined && cel.includes('facts.ansible_'))
+      throw new UndecidedError('the value depends on a fact from the host')
     const bySystem = this.#cache.getOrInsertComputed(host, () => new Map())
     const valueCache = bySystem.getOrInsertComputed(system, () => new Map<string, Data>())
     const vars: { [name: string]: Data } = {}

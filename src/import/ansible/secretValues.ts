@@ -5,10 +5,10 @@ import { UnsupportedError } from './unsupported.ts'
 import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 export const SECRET_NOT_COPIED =
-  'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
+  'secrets are not imported: refer to the secret where it is used, as in ${{ secret("env:NAME") }}'
 
 export const SECRET_ASSUMED_NOT_EMPTY =
-  'a condition cannot read a secret, so the secret counts as given and not empty: what is done without it is left out'
+  'conditions cannot read secrets, so the secret is assumed to be set and non-empty; tasks for the other case are left out'
 
 /** Matches names of settings that concern a secret but are not secret themselves, such as `password_max_days`. */
 const SETTING_NAME =

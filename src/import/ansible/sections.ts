@@ -38,6 +38,6 @@ function flattenTaskToSearchableText({ name, when, ...task }: VariableMap, scope
 
 export function adviseReplacingTaskWithSection(section: Section): string {
   return section === 'stacks'
-    ? "the section 'stacks:' deploys services from Compose files beside the playbook, shows in the plan which restart, and waits until they are healthy, as in stacks: { shop: { files: [compose.yml] } }; it needs 'swarm:' or 'ucp:'"
-    : `the section '${section}:' does this, and knows when it is done and how to keep the quorum`
+    ? "the section 'stacks:' deploys services from Compose files beside the playbook, shows in the plan which services will restart, and waits until they are healthy, as in stacks: { shop: { files: [compose.yml] } }; it needs 'swarm:' or 'ucp:'"
+    : `the playbook's '${section}:' section can replace this task; it skips finished work and keeps the quorum`
 }

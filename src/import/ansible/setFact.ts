@@ -30,7 +30,7 @@ export function setFacts(
   const before = new Map(setByTasks)
   // Evaluate all values of a `set_fact` task against the variables from before the task, as Ansible does.
   const after = Object.entries(values).map(([name, raw]) => {
-    if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' as the name of a variable`)
+    if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' is not a valid variable name`)
     if (scope.fields.loopVars.size > 0) checkAssignmentInLoop(name, raw, scope)
     const isUndefinedTest = (term: Json): boolean =>
       new RegExp(`^\\s*${name} is (not defined|undefined)\\s*$`).test(stringifyValue(term))
@@ -61,7 +61,9 @@ function checkAssignmentInLoop(name: string, raw: Json, scope: Scope): void {
   const expressions = stringifyValue(raw).match(/\{[{%][^]*?[%}]\}/g) ?? []
   const mention = new RegExp(`(?<![\\w./'"])${name}\\b`)
   if (scope.fields.loopVars.has(name) || expressions.some(expression => mention.test(expression)))
-    throw new UnsupportedError(`'set_fact' in a loop that builds on '${name}'`)
+    throw new UnsupportedError(
+      `a looped 'set_fact' that reuses the previous value of '${name}' is not supported`,
+    )
   scope.warn('the value is not carried from one item of the loop to the next')
 }
 
@@ -72,7 +74,7 @@ export function markFactsSetInLoopAsUnusable(
   for (const [name, value] of afterLoop) {
     const isFromSetFact = 'cel' in value && !hasOnlyFields(value)
     if (isFromSetFact && value !== beforeLoop.get(name))
-      afterLoop.set(name, { whyUnusable: 'is set in a loop that has ended' })
+      afterLoop.set(name, { whyUnusable: 'is set inside a loop, and cannot be used after it' })
   }
 }
 
@@ -90,7 +92,7 @@ function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope:
   )
   const when = asList(task['when']).map(stringifyValue).join().replaceAll(/\s/g, '').replaceAll('"', "'")
   if (layer === undefined || !UNLESS_DEFINED.test(when))
-    throw new UnsupportedError("'set_fact' with names that are given by a loop")
+    throw new UnsupportedError("a 'set_fact' that takes variable names from a loop is not supported")
   const isUndefined = ([name]: readonly [string, Json]): boolean => {
     const current = resolveIgnoringRoleParams(name, scope)
     if (current?.definedIf !== undefined)
@@ -115,11 +117,13 @@ export function setFactInLoop(
   const [[name, raw] = ['', null], ...others] = Object.entries(values)
   const setsEachKey = `${name}${stringifyValue(raw)}`.replaceAll(/\s/g, '') === '{{item.key}}{{item.value}}'
   if (setsEachKey && others.length === 0) return spreadIncludedMap(task, enclosingCondition, scope)
-  const unsupported = new UnsupportedError("'set_fact' in a loop that does more than collect a list or a map")
+  const unsupported = new UnsupportedError(
+    "'set_fact' in a loop is supported only for building a list or a map",
+  )
   if (others.length > 0 || !/^[A-Za-z_]\w*$/.test(name)) throw unsupported
   // The loop must not read the variable that it sets. In the converted loop, an iteration cannot see what earlier ones stored.
   const inLoop = scope.with({
-    loopVars: new Map([[name, { whyUnusable: 'is read in the loop that sets it' }]]),
+    loopVars: new Map([[name, { whyUnusable: 'cannot be read in the loop that sets it' }]]),
   })
   const accumulation = parseAppendToVariable(name, raw)
   const { items, values: parts } = translateLoopToCel(task, inLoop, inner => {

@@ -107,9 +107,7 @@ export function convertValue(value: Json, scope: Scope, path: readonly string[])
     return value.map((item, i) => convertValue(item as Json, scope, [...path, String(i)]))
   if (!isObject(value)) return value
   if (Object.keys(value).some(key => /^(0|[1-9]\d*)$/.test(key)))
-    scope.warn(
-      `the keys of '${path.join('.')}' that are numbers become texts, and come first and in rising order`,
-    )
+    scope.warn(`numeric keys of '${path.join('.')}' become strings, and come first, in ascending order`)
   return mapValues(value, (item, key) => {
     rejectUrlPassword(key)
     if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' contains an expression`)
@@ -131,17 +129,18 @@ function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly
       case 'if':
         return [translateIfStatement(node, scope)]
       case 'for': {
-        if (node.otherwise.length > 0) throw new UnsupportedError("'else' of a loop in a text")
+        if (node.otherwise.length > 0)
+          throw new UnsupportedError("'for … else' is not supported in an inline Jinja string")
         const texts = buildCelMapOrFilter(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
           const loop = createFieldOnlyValue(() => {
-            throw new UnsupportedError("'loop' in a text")
+            throw new UnsupportedError("the variable 'loop' is not supported in an inline Jinja string")
           })
           return joinNodes(node.body, bindLoopNames(node.names, item, inner).withLocal('loop', loop)).cel
         })
         return [{ cel: `${texts.cel}.join("")`, kind: 'text' }]
       }
       default:
-        throw new UnsupportedError(`the statement '${node.is}' in a text`)
+        throw new UnsupportedError(`the statement '${node.is}' is not supported in an inline Jinja string`)
     }
   })
 }
@@ -153,7 +152,7 @@ function translateIfStatement(
   const scope = outerScope.with({ isUnconditional: false })
   const [firstBranch, ...laterBranches] = branches
   if ([firstBranch?.body ?? [], otherwise].flat().some(({ is }) => is === 'set'))
-    throw new UnsupportedError("'set' within a condition in a text")
+    throw new UnsupportedError("'set' inside 'if' is not supported in an inline Jinja string")
   if (firstBranch === undefined) return joinNodes(otherwise, scope)
   const condition = toCelCondition(translateJinja(firstBranch.when, scope), scope)
   const thenText = joinNodes(firstBranch.body, scope)

@@ -87,7 +87,7 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
     const close = open[1] === '%' ? /([-+]?)%\}/g : /([-+]?)#\}/g
     close.lastIndex = from
     const end = close.exec(source)
-    if (end === null) throw new UnsupportedError(`a '${open[0]}' that does not end`)
+    if (end === null) throw new UnsupportedError(`a '${open[0]}' is never closed`)
     position = skipAfterTag(end.index + end[0].length, end[1], true)
     if (open[1] === '#') continue
     const [, tag = '', rest = ''] = /^\s*(\w+)\s*([^]*?)\s*$/.exec(source.slice(from, end.index)) ?? []
@@ -98,7 +98,7 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
     const raw = /\{%[-+]?\s*endraw\s*([-+]?)%\}/g
     raw.lastIndex = end.index + end[0].length
     const last = raw.exec(source)
-    if (last === null) throw new UnsupportedError("a 'raw' that does not end")
+    if (last === null) throw new UnsupportedError("a 'raw' block has no 'endraw'")
     tokens.push({ text: source.slice(end.index + end[0].length, last.index) })
     position = skipAfterTag(last.index + last[0].length, last[1], true)
   }
@@ -114,7 +114,7 @@ export function parseTemplate(source: string, options = DEFAULT_WHITESPACE): rea
     for (;;) {
       const token = tokens[position++]
       if (token === undefined) {
-        if (ends.length > 0) throw new UnsupportedError(`a statement without '${ends.at(-1) ?? ''}'`)
+        if (ends.length > 0) throw new UnsupportedError(`a Jinja block has no '${ends.at(-1) ?? ''}'`)
         return ''
       }
       if ('text' in token) nodes.push({ is: 'text', text: token.text })

@@ -3,7 +3,7 @@ export class UnsupportedError extends Error {}
 
 export class MissingFileError extends UnsupportedError {
   constructor(name: string) {
-    super(`there is no '${name}'`)
+    super(`'${name}' was not found`)
   }
 }
 

@@ -35,7 +35,9 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
     const login = findLogin(host, inherited)
     const isOwnLogin = login === undefined || login === LOGIN_USER || login === host.view.user
     if (!isOwnLogin)
-      scope.warn(`Ansible logs in as ${login} here, and runbook as the host's own user, who needs sudo`)
+      scope.warn(
+        `Ansible logs in as ${login} for this task; runbook logs in as the host's usual SSH user, who needs sudo`,
+      )
     const target = becomes
       ? (evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
       : login
@@ -99,7 +101,7 @@ function evaluateLoginOrBecomeVariable(
     const isUnset = value === null || value === ''
     if (isUnset) continue
     if (value === undefined || typeof value === 'object')
-      throw new UnsupportedError(`'${name}' is not known yet, so neither is the user that runs the task`)
+      throw new UnsupportedError(`the task's user depends on '${name}', which is unknown at import time`)
     return value
   }
   return undefined

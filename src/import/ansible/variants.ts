@@ -42,7 +42,9 @@ export function convertVariants(
       convertVariants(convert, values, { ...task, scope }, new Map(decided).set(error.key, value)),
     )
     if (variants.length > MAX_VARIANTS)
-      throw new UnsupportedError(`its arguments have more than ${MAX_VARIANTS} combinations`)
+      throw new UnsupportedError(
+        `the task's arguments have more than ${MAX_VARIANTS} possible combinations of values`,
+      )
     return variants
   }
 }
@@ -55,8 +57,8 @@ function splitByValue(
   const samples = scope.evaluatePerHost(cel)
   const current = scope.listValues(cel)
   if (current.some(value => typeof value === 'object' && value !== null))
-    throw new UnsupportedError(`'${key}' is a list or a map`)
-  let failure = new UnsupportedError(`'${key}' depends on values that are not known yet`)
+    throw new UnsupportedError(`'${key}' must be a single value, not a list or a map`)
+  let failure = new UnsupportedError(`'${key}' depends on values that are unknown at import time`)
   const converted = [...new Set([...current, ...usual])].flatMap(value => {
     const { differences } = scope.fields.store
     const before = differences.length

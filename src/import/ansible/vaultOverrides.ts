@@ -87,9 +87,9 @@ export function replaceVaultVariableBySecret(
   const whyTreatedAsSecret = describeVaultOverride(name, override)
   const kind = plaintextValue && scope.kindOf(plaintextValue)
   if (kind === 'list' || kind === 'map' || kind === 'truth')
-    throw new UnsupportedError(`${whyTreatedAsSecret}, and a secret can only be a text`)
+    throw new UnsupportedError(`${whyTreatedAsSecret}, and a secret must be a string`)
   scope.warnOutcomeMayDiffer(
-    `${whyTreatedAsSecret}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
+    `${whyTreatedAsSecret}, so you must supply it as a secret${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
   )
   const isSecretAnyway = isSecretName(name)
   return isSecretAnyway ? createSecret(name) : { ...createSecret(name), whyTreatedAsSecret }

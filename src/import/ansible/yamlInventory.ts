@@ -18,7 +18,9 @@ export function readYamlInventory(text: string): Inventory | ParseError {
   const yaml = parseAnsibleYaml(text)
   if ('message' in yaml) return yaml
   const inventory = emptyInventory()
-  const error = isObject(yaml.value) ? readGroups(yaml.value, [], inventory, yaml) : 'there is no group'
+  const error = isObject(yaml.value)
+    ? readGroups(yaml.value, [], inventory, yaml)
+    : 'the inventory defines no groups'
   return typeof error === 'string' ? { line: 1, message: error } : (error ?? inventory)
 }
 

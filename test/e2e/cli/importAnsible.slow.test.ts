@@ -91,7 +91,7 @@ it('translates a playbook with its roles, templates and inventory, and says what
   rmSync(join(folder, 'site/runbook.yml'), { force: true })
   const result = await run('site', { inventory: 'inventory.ini' })
   expect(result.code).toBe(10)
-  expect(result.out).toMatch(/^site\.yml:\d+: nothing: not carried over: it names no module/m)
+  expect(result.out).toMatch(/^site\.yml:\d+: nothing: not carried over: the task names no module/m)
   expect(result.out.match(/^[A-Z][\w ]+:$/gm)).toEqual([
     'Not converted:',
     'Differs in some cases:',
@@ -131,7 +131,7 @@ it('keeps templates that are there already, and takes an inventory only for a pl
   ).rejects.toThrow(/--inventory only applies to an Ansible playbook/)
   writeFileSync(join(folder, 'site/vault.yml'), '$ANSIBLE_VAULT;1.1;AES256\n6231\n')
   await expect(run('site', { file: 'vault.yml', out: 'x.yml' })).rejects.toThrow(
-    /is encrypted, and is not opened/,
+    /is encrypted, and the import does not decrypt it/,
   )
 })
 
@@ -150,5 +150,5 @@ it('folds the remarks that concern no ordinary host into one line, unless --verb
   expect(out).not.toContain('converted:')
   expect(readFileSync(join(folder, 'folded/runbook.yml'), 'utf8')).not.toContain('# TODO')
   const verbose = await run('folded', { inventory: 'hosts.ini', force: true, verbose: true })
-  expect(verbose.out).toContain('converted: a file whose last line has no line end')
+  expect(verbose.out).toContain('converted: editing the file adds a missing final newline')
 })

@@ -173,7 +173,7 @@ it('converts a test of whether a secret has any length', async () => {
     - ${write('given', 'x', ', when: vault_phrase | length > 0')}`,
   })
   const { code, text } = await repository.run()
-  expect([code, text]).toEqual([0, expect.not.stringContaining('counts as given')])
+  expect([code, text]).toEqual([0, expect.not.stringContaining('is assumed to be set')])
   expect(await repository.listWrites('web.yml', 'staging')).toEqual(['s1/given x'])
 })
 

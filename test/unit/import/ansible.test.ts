@@ -30,7 +30,7 @@ const theirs = Object.entries(
 const isOurs = (name: string, value: Json): boolean =>
   !name.startsWith('ansible_') && !['api_token', 'upper'].includes(name) && value !== null
 
-/** Its expressions in our words, and without the secret in one of its lists. */
+/** Its Jinja was rewritten as runbook expressions, and without the secret in one of its lists. */
 function asWritten(value: Json): Json {
   const text = JSON.stringify(value)
     .replace('{{ base }}', '${{ vars.base }}')

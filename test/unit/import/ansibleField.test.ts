@@ -25,7 +25,7 @@ it('tells a reference with keys from a secret that is written out', () => {
   const join = (token: string) => importTasks([`shell: "join --token {{ ${token} }}"`]).left
   expect(join("hostvars['w1']['size']")).toEqual([])
   for (const token of ["'s3cret'", "['s3cret'] | first"])
-    expect(join(token)).toEqual([expect.stringContaining('a secret is not copied')])
+    expect(join(token)).toEqual([expect.stringContaining('secrets are not imported')])
 })
 
 it("gives a task's output the name of its result", () => {
@@ -112,7 +112,7 @@ it.each(["lookup('env', 'HUB_PASSWORD') == ''", "not lookup('env', 'HUB_PASSWORD
     const { steps, todos } = importTasks([`{ name: Log out, command: docker logout, when: "${when}" }`])
     expect(steps).toEqual([])
     expect(todos).toContainEqual(
-      expect.stringMatching(/the secret counts as given and not empty.*: Log out$/),
+      expect.stringMatching(/the secret is assumed to be set and non-empty.*: Log out$/),
     )
   },
 )

@@ -40,7 +40,7 @@ describe('loops', () => {
       'ann /home/ann b',
     ])
     expect(importTasks([overPeople(), print('{{ home }}')], files).reportEntries).toContain(
-      "'home' is set in a loop that has ended",
+      "'home' is set inside a loop, and cannot be used after it",
     )
   })
 
@@ -92,7 +92,7 @@ describe('variables', () => {
 
   it('with numbers as keys get a remark', () => {
     const task = print('{{ ports | list }}', 'vars: { ports: { 443: a, 80: b } }')
-    expect(importTasks([task]).reportEntries.join()).toContain("the keys of 'ports' that are numbers")
+    expect(importTasks([task]).reportEntries.join()).toContain("numeric keys of 'ports'")
   })
 
   it('from a missing file stop only the hosts that need it', () => {
@@ -111,7 +111,7 @@ describe('variables', () => {
 
   it("named like a method of Python's maps get a remark", () => {
     expect(importTasks([print('{{ people[0].keys }}')]).reportEntries.join()).toContain(
-      "'.keys' is a key here",
+      "'.keys' is read as a key",
     )
   })
 })
@@ -131,7 +131,7 @@ it("remarks on the working folder of a command without 'chdir'", () => {
   const hasRemark = (line: string): boolean =>
     importTasks([`{ shell: ${line} }`])
       .reportEntries.join()
-      .includes('in the folder /')
+      .includes('runs in /,')
   expect([hasRemark('make'), hasRemark('make chdir=/srv')]).toEqual([true, false])
 })
 

@@ -36,7 +36,7 @@ it.each([
     flags,
   )
   expect(expand().effects).toEqual([expect.stringMatching(/^(localhost|server1): a$/)])
-  expect(todos.join()).toContain('the plays run where Ansible is started')
+  expect(todos.join()).toContain("these plays run on Ansible's control node")
 })
 
 it.each([
@@ -128,5 +128,5 @@ it('says in words that a path may come from a vault', () => {
     'group_vars/all.yml': '$ANSIBLE_VAULT;1.1;AES256\n6231\n',
     'site.yml': '- { hosts: w1, tasks: [{ file: { path: "{{ folder }}", state: directory } }] }',
   })
-  expect(left.at(-1)).toContain('the path is a secret or may be set in an encrypted file')
+  expect(left.at(-1)).toContain('it is a secret or may come from an encrypted file')
 })

@@ -75,7 +75,7 @@ it.each(['uri: { url: "http://app/health" }, delegate_to: localhost', 'docker_ho
 
 it('refuses the plan where the answer of a failed lookup is used', () => {
   expect(() => holdsAfter(`${slurp('/no/such/file')}, ignore_errors: true`, "r.content == ''")).toThrow(
-    "'r' has failed",
+    "the task that registers 'r' failed",
   )
 })
 
@@ -92,7 +92,7 @@ it("fails where the 'failed_when' of a lookup holds", () => {
   expect(importTasks(`{ ${getent('ann')}, register: r, failed_when: r is succeeded }`).tasks.left).toBe(1)
 })
 
-it("says that a lookup's failure does not lead to 'rescue'", () => {
+it("says that a lookup's failure does not trigger 'rescue'", () => {
   const { todos } = importTasks(`{ block: [{ ${getent('ann')} }], rescue: [{ user: { name: ann } }] }`)
-  expect(todos.join()).toContain("its failure does not lead to 'rescue'")
+  expect(todos.join()).toContain("its failure does not trigger 'rescue'")
 })

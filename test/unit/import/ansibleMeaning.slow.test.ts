@@ -23,7 +23,7 @@ describe('a handler', () => {
 
   it('that is missing gets a remark', () => {
     expect(importFiles({ 'site.yml': `- hosts: all\n${NOTIFYING}` }).reportEntries).toContainEqual(
-      expect.stringContaining("is called 'restart app'"),
+      expect.stringContaining("is named 'restart app'"),
     )
   })
 })
@@ -192,15 +192,15 @@ describe('a delegated task', () => {
   it('runs once on another host of the play', () => {
     const { expand, reportEntries: output } = importTask('command: "touch /{{ word }}", delegate_to: w2')
     expect(expand().effects).toEqual(['w2: touch /a'])
-    expect(output).toContain('the step runs once on w2, and the task once for each host')
+    expect(output).toContain('the step runs once on w2, whereas Ansible runs the task once per host')
   })
 
   it.each([
-    ['command: "touch /{{ inventory_hostname }}", delegate_to: w2', 'with values of each host'],
-    ['command: "touch /{{ size | default(1) }}", delegate_to: w2', 'with values of each host'],
-    ['command: touch /x, delegate_to: lb', 'outside of the play'],
-    ['local_action: command touch /x', 'runs on this machine'],
-    ['command: "cat /{{ inventory_hostname }}", register: r, delegate_to: w2', 'with values of each host'],
+    ['command: "touch /{{ inventory_hostname }}", delegate_to: w2', 'uses per-host values'],
+    ['command: "touch /{{ size | default(1) }}", delegate_to: w2', 'uses per-host values'],
+    ['command: touch /x, delegate_to: lb', 'outside the play'],
+    ['local_action: command touch /x', 'runs on localhost'],
+    ['command: "cat /{{ inventory_hostname }}", register: r, delegate_to: w2', 'uses per-host values'],
   ])('is not translated: %s', (keys, why) => {
     expect(importTask(keys).reportEntries.join()).toContain(why)
   })

@@ -120,7 +120,7 @@ describe('a remark names a difference that stays', () => {
     [{ copy: { src: '/a', dest: '/b', remote_src: true, mode: 'preserve' } }, 'write the mode'],
     [{ user: { name: 'ann', comment: '' } }, 'keeps its comment'],
     [{ wait_for: { port: 22, delay: 10 } }, "'delay' is left out"],
-    [{ mount: { path: '/a b', src: 'c', fstype: 'd', state: 'present' } }, 'write the line with its escapes'],
+    [{ mount: { path: '/a b', src: 'c', fstype: 'd', state: 'present' } }, 'write the escaped line yourself'],
   ])('%j', (task, remark) => {
     expect(importTask(task).remarks).toContain(remark)
   })

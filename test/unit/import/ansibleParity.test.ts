@@ -20,7 +20,7 @@ describe("'creates' and 'removes'", () => {
     'stays the goal of %s',
     line => {
       expect(listGuards(`{ command: ${line} }`)).toEqual(['goal'])
-      expect(importTasks(`{ command: ${line} }`).todos.join()).not.toContain('mere guard')
+      expect(importTasks(`{ command: ${line} }`).todos.join()).not.toContain('only meant to skip the command')
     },
   )
 
@@ -49,12 +49,12 @@ describe("'creates' and 'removes'", () => {
   it.each([
     "command: 'warm-cache {{ item }} creates=/opt/{{ item }}', loop: [a, b]",
     "command: 'cp {{ item }} /opt/done creates=/opt/done', loop: [a, b]",
-  ])('has a remark where it may be a mere guard: %s', task => {
+  ])('has a remark where it may be a only meant to skip the command: %s', task => {
     const { todos } = importTasks(`{ ${task} }`)
-    expect(todos).toContainEqual(expect.stringContaining("does not make the path under 'creates'"))
+    expect(todos).toContainEqual(expect.stringContaining("does not create the path under 'creates'"))
   })
 
-  it('says that an archive which does not make the path is unpacked in every run', () => {
+  it('says that an archive which does not create the path is unpacked in every run', () => {
     const { todos } = importTasks(
       '{ unarchive: { src: /a.tgz, dest: /opt, remote_src: true, creates: /b, extra_opts: [--strip-components=1] } }',
     )
@@ -74,13 +74,13 @@ describe("'creates' and 'removes'", () => {
     })
 
     it.each([
-      ['made', "command: { cmd: build, creates: '{{ v }}' }", 'from an unknown folder'],
+      ['made', "command: { cmd: build, creates: '{{ v }}' }", 'relative to an unknown folder'],
       ['/opt/app-*', "command: { cmd: build, creates: '{{ v }}' }", 'a pattern'],
       ['~/made', "command: { cmd: build, removes: '{{ v }}', chdir: /srv }", 'a pattern'],
       [
         'made',
         "unarchive: { src: /a.tgz, dest: /opt, remote_src: true, creates: '{{ v }}' }",
-        'from an unknown folder',
+        'relative to an unknown folder',
       ],
     ])('leaves %s in %s to a person', (path, task, reason) => {
       expect(importWith(path, task).todos).toContainEqual(expect.stringContaining(reason))
@@ -145,7 +145,7 @@ describe("'groups'", () => {
       'site.yml': toPlaybook([write('{{ groups.web[0] }}')]),
       'hosts.ini': `[web]\n${'w'.repeat(200)}[1:10]\n`,
     }
-    expect(importFiles(files).todos).toContainEqual(expect.stringContaining("'groups' has today's hosts"))
+    expect(importFiles(files).todos).toContainEqual(expect.stringContaining("'groups' lists the hosts"))
   })
 })
 

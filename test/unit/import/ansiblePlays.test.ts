@@ -206,26 +206,29 @@ describe('what has no counterpart is no step, and says why', () => {
   it.each([
     [
       'copy: { src: motd, dest: /x, mode: 644 }',
-      "mode 644 without quotes is another number to Ansible: write it as in '0644'",
+      "mode 644 without quotes is a different number to Ansible: quote it, as in '0644'",
     ],
     ['lineinfile: { path: /x, line: a, mode: u+x }', "mode 'u+x' depends on the current mode of the file"],
-    ['copy: { src: none, dest: /x }', "there is no 'none'"],
+    ['copy: { src: none, dest: /x }', "'none' was not found"],
     ['copy: { src: motd, dest: /x, follow: yes }', "'follow: true' has no runbook equivalent"],
-    ['copy: { src: motd, dset: /x }', "there is no 'dest'"],
+    ['copy: { src: motd, dset: /x }', "'dest' is missing"],
     ['copy: src=motd dest=/x colour=red', "'colour' has no runbook equivalent"],
     ['template: { src: now.j2, dest: /x }', "the lookup 'pipe'"],
     [
       `authorized_key: { user: ann, key: "{{ lookup('file', 'motd') }}" }`,
-      `'motd' has other lines than public keys, and ${SECRET_NOT_COPIED}`,
+      `'motd' contains more than public keys, and ${SECRET_NOT_COPIED}`,
     ],
     [
       'lineinfile: { path: /x, regexp: "^(?!#)a", line: a }',
-      "the pattern '^(?!#)a' is not one of RE2: no look-around, no back references",
+      "the pattern '^(?!#)a' is not valid RE2, which has no look-around or back references",
     ],
-    ['command: ls $HOME', "'$' or '~', which Ansible fills in on the host: write the path"],
+    [
+      'command: ls $HOME',
+      "the command has '$' or '~', which Ansible expands on the host: write the full path",
+    ],
     [
       'command: "mysql --password=hunter2"',
-      'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}',
+      'secrets are not imported: refer to the secret where it is used, as in ${{ secret("env:NAME") }}',
     ],
     [
       'shell: id\nwhen: ansible_mounts',
@@ -233,8 +236,8 @@ describe('what has no counterpart is no step, and says why', () => {
     ],
     ['shell: id\nwith_lines: ls', "'with_lines'"],
     ['docker_plugin: { name: x }', "the module 'docker_plugin'"],
-    ['', 'it names no module'],
-    ['copy: { src: motd, dest: /x }\nfile: path=/y', "it names two modules, 'copy' and 'file'"],
+    ['', 'the task names no module'],
+    ['copy: { src: motd, dest: /x }\nfile: path=/y', "the task names two modules, 'copy' and 'file'"],
   ])('%s', (task, why) => {
     const all = play(`- name: It\n${task.replaceAll(/^/gm, '  ')}`)
     expect(whys(all)).toEqual([why])
@@ -394,11 +397,15 @@ describe('around tasks', () => {
   it('leaves out what runs only if somebody asks for its tags', () => {
     const all = play('- shell: id\n  tags: [never, debug]\n- block: [{ shell: id }]\n  tags: never')
     expect(stepsOf(all)).toEqual([])
-    expect(all.reportEntries.map(({ text }) => text)).toContain("its tag 'never' keeps it from running")
+    expect(all.reportEntries.map(({ text }) => text)).toContain(
+      "the task has the tag 'never', so it does not run",
+    )
   })
 
   it('refuses the tasks of a block or another file where what is said of it has no counterpart', () => {
-    expect(whys(play('- import_tasks: more.yml\n  port: 2222'))).toEqual(["'port': a host has one port"])
+    expect(whys(play('- import_tasks: more.yml\n  port: 2222'))).toEqual([
+      "'port': runbook uses one SSH port per host",
+    ])
   })
 
   it('gives a role what it is called with, whatever another one has under that name', () => {
@@ -455,7 +462,7 @@ describe('plays', () => {
     ])
     expect(whys(all)).toEqual([
       "'none.yml' cannot be read",
-      'it runs on this machine, and steps run on hosts',
+      'this runs on localhost, but runbook runs steps only over SSH',
     ])
     expect(all.draft.playbook.hosts).toEqual({
       web1: { address: 'web1.invalid', roles: ['web'] },
@@ -465,7 +472,7 @@ describe('plays', () => {
 
   it('take turns only by a number or a share', () => {
     expect(whys(made('- hosts: all\n  serial: some\n  tasks: [{ shell: id }]'))).toEqual([
-      "'serial' that is neither a number nor a share",
+      "'serial' must be a number or a percentage",
     ])
   })
 

@@ -150,7 +150,7 @@ describe('a task', () => {
     const copy = (dest: string) =>
       importPlay(`hosts: all, tasks: [{ copy: { src: a.conf, dest: ${dest} } }]`, { 'a.conf': '' })
     expect(copy('/etc/nginx/conf.d').steps).toMatchObject([{ file: { path: '/etc/nginx/conf.d/a.conf' } }])
-    expect(copy('/srv/app').reportEntries.join()).toContain("'dest' is taken for a file")
+    expect(copy('/srv/app').reportEntries.join()).toContain("'dest' is treated as a file")
   })
 
   it.each([
@@ -222,8 +222,8 @@ describe('a result', () => {
 
   it.each([
     ['command: make', 'file: { path: "/{{ r.stdout }}", state: directory }', 'known only during the run'],
-    ['command: make, no_log: yes', 'shell: "echo {{ r.stdout }}"', 'what an earlier task found'],
-    ['command: docker swarm init', 'shell: "echo {{ r.stdout }}"', 'a secret of the swarm'],
+    ['command: make, no_log: yes', 'shell: "echo {{ r.stdout }}"', 'the result of an earlier task'],
+    ['command: docker swarm init', 'shell: "echo {{ r.stdout }}"', 'a swarm secret'],
   ])('of %s is refused in %s', (first, second, why) => {
     expect(importTasks(`{ ${first}, register: r }`, `{ ${second} }`).left).toEqual([
       expect.stringContaining(why),

@@ -45,7 +45,7 @@ it.each([
     'templates/a.j2': `size {{ size }}\nstore postgres://{{ size }}:${PASSWORD}@db\n`,
   })
   expect(tasks.left).toBe(1)
-  expect(left.at(-1)).toContain('a secret is not copied')
+  expect(left.at(-1)).toContain('secrets are not imported')
 })
 
 it('hides it in names and remarks, and names a copied file that has one', () => {

@@ -41,8 +41,8 @@ describe('a host of the inventory', () => {
   })
 
   it.each([
-    ['_app', "'_app' cannot be the name of a host"],
-    ['app ansible_host=ann@198.51.100.1', "'ann@198.51.100.1' cannot be the address of a host"],
+    ['_app', "'_app' is not a valid host name in runbook"],
+    ['app ansible_host=ann@198.51.100.1', "'ann@198.51.100.1' is not a valid host address in runbook"],
   ])('is left out with a remark: %s', (lines, remark) => {
     const { todos, expand } = importHosts(lines)
     expect(todos).toContainEqual(expect.stringContaining(remark))

@@ -92,7 +92,9 @@ function runAnsible(files: Files): readonly string[] {
 function runImported(files: Files): readonly string[] {
   const { expand, left } = importFiles(files, { inventory: 'inventory' })
   expect(
-    left.filter(why => !/encrypted|secret is not copied|may override|another value wins/.test(why)),
+    left.filter(
+      why => !/encrypted|secrets are not imported|may override|another definition overrides/.test(why),
+    ),
   ).toEqual([])
   const { effects, codes } = expand()
   expect(codes).toEqual([])
@@ -226,6 +228,6 @@ it('copies no value of an inventory that something encrypted may override', () =
   const { playbook, remarks } = imported.draft
   expect([playbook.vars, playbook.hosts['w1']?.vars]).toEqual([{ later: 'kept' }, { own: 'kept' }])
   expect(remarks.map(({ text }) => text)).toContain(
-    'login: the encrypted group_vars/all/a.yml may override it, so it is not copied',
+    'login: the encrypted group_vars/all/a.yml may override this variable',
   )
 })

@@ -32,8 +32,8 @@ export function checkStep(
 ): ConvertedStep {
   if (isHandler && !canFollowChange(step)) {
     if (!isNonDestructiveStep(step))
-      throw new UnsupportedError('only commands, restarts and reboots can follow a change')
-    scope.warn('the step is checked in every run, and not only after a change')
+      throw new UnsupportedError('only commands, restarts and reboots can be handlers')
+    scope.warn("this handler's step is checked in every run, not only when notified")
   }
   const mayHoldSecret = (key: string): boolean =>
     ['env', 'stdin', 'password'].includes(key) || (key === 'content' && step.file !== undefined)
@@ -43,7 +43,7 @@ export function checkStep(
       "a secret would be visible here: only a file's content, a password, and a command's env and stdin can contain one",
     )
   const passesEnv = isCommandModule(call) || (typeof step.command === 'object' && 'env' in step.command)
-  if (env !== undefined && !passesEnv) scope.warn("'environment' applies only to commands here")
+  if (env !== undefined && !passesEnv) scope.warn("runbook applies 'environment' only to commands")
   const { facts } = scope.fields.store
   const { shell = '', ...command } = typeof step.command === 'object' ? step.command : {}
   // runbook allows the output of an earlier step in `argv`, but not in `shell`. So rewrite such a script as `sh -c SCRIPT`.

@@ -35,10 +35,12 @@ export function convertBlock(
   Object.assign(conversion, { lastStep })
   const always = convertCleanUp('always')
   if (task['rescue'] !== undefined && rescue.length === 0)
-    scope.warnOutcomeMayDiffer("'rescue' became no step, so a failure stops the run, and Ansible goes on")
+    scope.warnOutcomeMayDiffer(
+      "'rescue' produced no steps, so a failure stops the run; Ansible would continue",
+    )
   if (rescue.length + always.length === 0) return steps
   if (inherited.cleansUp) {
-    scope.warnOutcomeMayDiffer("'rescue' and 'always' within one of these do not run after a failure")
+    scope.warnOutcomeMayDiffer("a 'rescue' or 'always' nested in another one does not run after a failure")
     return [...steps, ...always]
   }
   const group = { name: report.takeName(title), steps: [...steps], rescue, always }

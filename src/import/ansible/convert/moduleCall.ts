@@ -66,7 +66,7 @@ const CHANGED =
 const PRINTS_SWARM_SECRET = /\bswarm\W+(join-token|unlock-key)\b/
 const STARTS_SWARM = /\bswarm\W+init\b/
 const SWARM_SECRET =
-  "a secret of the swarm, which no log or command line may show: the section 'swarm:' joins nodes"
+  "a swarm secret, which must stay out of logs and command lines: join nodes with the 'swarm:' section"
 
 export function usesTaskResult(condition: string): boolean {
   return /\bfacts\.(?!ansible_)/.test(condition)
@@ -126,13 +126,13 @@ export function convertModuleCall(
     )
     return []
   }
-  if (call.module === 'debug') return skip('runbook plan shows values')
+  if (call.module === 'debug') return skip('`runbook plan` shows the values')
   const refusal = outer.refusal ?? conversion.invalid.get(identifyLocation(location))
   if (refusal !== undefined) throw new UnsupportedError(refusal)
   const { loop, when } = convertLoopAndCondition(locatedTask, trigger.rest, taskScope)
   if (when === 'false' || trigger.causes?.length === 0) return skip()
   if (trigger.causes !== undefined && outer.causes !== undefined)
-    throw new UnsupportedError('a handler that also asks whether a task has changed something')
+    throw new UnsupportedError("a handler with an 'is changed' condition is not supported")
   const scope = (loop?.scope ?? taskScope).assuming(when)
   const inherited = inheritKeywords(task, {
     ...(loop ? inheritIntoLoop(outer, loop, outerWhen) : outer),
@@ -147,11 +147,9 @@ export function convertModuleCall(
       "despite 'run_once', Ansible 2.14 may run the task on several hosts if only some have run an earlier handler: the step runs once",
     )
   if (isCommandModule(call) && PRINTS_SWARM_SECRET.test(JSON.stringify(call.args)))
-    throw new UnsupportedError(`it prints ${SWARM_SECRET}`)
+    throw new UnsupportedError(`the task prints ${SWARM_SECRET}`)
   if (isCommandModule(call) && !/\bchdir["=]/.test(JSON.stringify(call.args)))
-    scope.warn(
-      'the command runs in the folder /, and in Ansible in a home folder, which matters for relative paths',
-    )
+    scope.warn('the command runs in /, not in a home folder as with Ansible, which affects relative paths')
   const causes = trigger.causes ?? outer.causes
   const tags = inherited.tags.length === 0 ? {} : { tags: [...inherited.tags] }
   const place = (steps: readonly CustomStep[], notifies = false): readonly CustomStep[] =>
@@ -274,7 +272,8 @@ function createTaskContext(
       return write(name, text)
     },
     exists(path) {
-      if (/\bitem\b/.test(path)) throw new UnsupportedError('a loop that depends on whether each path exists')
+      if (/\bitem\b/.test(path))
+        throw new UnsupportedError("a loop that tests whether each item's path exists is not supported")
       return definePathExistsFact(result, path, true)
     },
   }
@@ -295,9 +294,11 @@ function readInsteadOfRunning(
     : readCommandOutput(task, call, context, result, inherited)
   if (value === undefined) return undefined
   if (guard !== 'true')
-    context.scope.warn(`${delegate ?? 'the host itself'} is asked, whichever host 'delegate_to' names later`)
+    context.scope.warn(
+      `${delegate ?? 'the host itself'} is always queried, even if 'delegate_to' later names another host`,
+    )
   if (context.user !== undefined && !isOnLocalhost && !isCommandModule(call))
-    context.scope.warn('the task runs as another user: here root reads, and may see more')
+    context.scope.warn("the step reads as root instead of the task's user, so it may see more")
   return value
 }
 

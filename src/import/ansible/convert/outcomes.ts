@@ -58,7 +58,7 @@ export function readCommandOutput(
   const mayFail = ignoresErrors === true || task['failed_when'] !== undefined
   if (ignoresErrors !== true && !neverFails)
     context.scope.warn(
-      'the command only reads and became a fact, so its failure does not stop the run by itself',
+      'this read-only command was converted to a fact, so its failure alone does not stop the run',
     )
   const commandLine = mayFail ? withAnsibleExitCodeIfProgramMissing(call, argv) : argv
   return applyFailedWhen(defineCommandFacts(result, runAs(user, commandLine), mayFail), task, result)
@@ -132,20 +132,20 @@ export function applyFailureRules(
   if (changedWhen !== undefined && !canDropChangedWhen) {
     if (notifies && !isFalseWord(changedWhen))
       throw new UnsupportedError(
-        "'changed_when' decides whether handlers run: a 'goal' says what is so afterwards",
+        "'changed_when' cannot trigger handlers: give the command a 'goal' that checks the wanted state",
       )
-    scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
+    scope.warn("'changed_when' is left out: a command without a 'goal' check counts as changed in every run")
   }
   if (!neverFails && failedWhen === undefined) return step
   if (!isCommandModule(call) || typeof command !== 'object') {
-    if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
-    scope.warnOutcomeMayDiffer('Ansible ignores a failure of this task, and here it stops the run')
+    if (!neverFails) throw new UnsupportedError("'failed_when' is supported only on tasks that run a command")
+    scope.warnOutcomeMayDiffer('a failure of this step stops the run, whereas Ansible ignores it')
     return step
   }
   if (!neverFails) {
     const exits = listSuccessExitCodes(task, scope)
     if (call.module === 'command' && exits.includes(MISSING_PROGRAM_CODE))
-      scope.warn("a missing program fails the step: in Ansible it gives 2, which 'failed_when' accepts")
+      scope.warn("a missing program fails the step; Ansible reports rc 2, which 'failed_when' accepts")
     return { ...step, command: { ...command, exits } }
   }
   const { argv, shell = '', ...rest } = command
@@ -155,7 +155,7 @@ export function applyFailureRules(
 /** Returns the exit codes that Ansible's `failed_when` accepts. Throws if the condition tests more than the exit code. */
 function listSuccessExitCodes({ failed_when: condition, register }: VariableMap, scope: Scope): number[] {
   const unsupported = new FailsByOutputError(
-    "'failed_when' asks for more than the exit code: a 'goal' says what is so afterwards",
+    "'failed_when' tests more than the exit code: give the command a 'goal' that checks the wanted state",
   )
   const result = createFieldOnlyValue(key => {
     if (requireLiteralKey(key) !== 'rc') throw unsupported

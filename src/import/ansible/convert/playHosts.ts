@@ -32,7 +32,7 @@ export interface PlayPart {
   readonly batches?: readonly (readonly string[])[]
 }
 
-export const NOT_OVER_SSH = 'its hosts are not reached over SSH'
+export const NOT_OVER_SSH = "the play's hosts are not reached over SSH"
 
 const ORDERS: { readonly [order: string]: (hosts: readonly string[]) => readonly string[] } = {
   inventory: hosts => hosts,
@@ -54,7 +54,7 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
     store.recordUsedGroup(group, minHostCount)
   const sizes = read('serial').map(stringifyValue)
   if (!sizes.every(size => /^(\d+|([1-9]\d?|100)%)$/.test(size)))
-    throw new UnsupportedError("'serial' that is neither a number nor a share")
+    throw new UnsupportedError("'serial' must be a number or a percentage")
   const share = Number.parseInt(stringifyValue(read('max_fail_percentage')[0]), 10)
   const createGroup = (hosts: readonly string[] | undefined, size = '0'): PlayPart['group'] =>
     omitUndefined({
@@ -69,9 +69,7 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
   const remaining = [...order(playHosts)]
   if (remaining.length === 0 && matched.length > 0) throw new UnsupportedError(NOT_OVER_SSH)
   if (remaining.length === 0 && store.isExample)
-    throw new UnsupportedError(
-      `hosts by the pattern '${terms.join(':')}': name the inventory with --inventory`,
-    )
+    throw new UnsupportedError(`the host pattern '${terms.join(':')}' needs an inventory: pass --inventory`)
   return (sizes.length === 0 ? ['0'] : sizes).flatMap((size, i): readonly PlayPart[] => {
     const count = size.endsWith('%')
       ? Math.max(1, Math.floor((matched.length * Number.parseInt(size, 10)) / 100))
@@ -119,7 +117,7 @@ export function buildPlayScope(
     } catch (error) {
       if (!(error instanceof MissingFileError)) throw error
       store.missingFiles.push(
-        `${error.message}, so the steps of the play lack its values: add the file, and import again`,
+        `${error.message}, so the play's steps do not get its variables: add the file, and import again`,
       )
     }
   for (const name of Object.keys(scope.fields.vars)) store.givenNames.set(name, 'play')

@@ -93,7 +93,7 @@ interface PlaybookPlace {
 }
 
 const OWN_PACE =
-  'hosts wait for each other only where the next step may have other hosts, reads their facts, is irreversible or follows a wait, and in Ansible after every task'
+  'Ansible waits for all hosts after every task; runbook waits only before a step that may run on other hosts, reads their facts, is irreversible or follows a wait'
 
 const IMPORT = /^(ansible\.builtin\.)?(import_playbook|include)$/
 
@@ -255,11 +255,11 @@ class PlayConverter {
       const unknown = Object.keys(play).find(
         key => (decidePlayKeyword(key) ?? decideTaskKeyword(key)) === undefined,
       )
-      if (unknown !== undefined) throw new UnsupportedError(`'${unknown}' of a play`)
+      if (unknown !== undefined) throw new UnsupportedError(`the play keyword '${unknown}' is not supported`)
       const parts = dividePlay(play, this.#playbook, this.#createScopeWithPlayVars(play, place))
       if (parts.length === 0) {
         if ([...report.placeholders.values()].some(({ original }) => /add_host|group_by/.test(original)))
-          throw new UnsupportedError('its hosts may be put into a group during the run')
+          throw new UnsupportedError("the play's hosts may come from add_host or group_by during the run")
         const text = 'no host of the inventory matches the play, so it is left out'
         report.addDifference(location, title, text, 'differs')
       } else this.#areLocal.push(play['connection'] === 'local')
@@ -366,20 +366,18 @@ class PlayConverter {
     const unnamed = [...this.#store.inventory.keys()].filter(host => !this.#withLogin.has(host))
     if (hosts.isExample === true)
       todo(
-        "these hosts are examples: write their addresses. Patterns, 'run_once' and 'delegate_to' have become the names of these hosts, so for other hosts import again with --inventory FILE",
+        "these hosts are examples: write their addresses. Patterns, 'run_once' and 'delegate_to' were resolved to these host names; for other hosts, import again with --inventory FILE",
       )
     if (hosts.localHost !== undefined)
       todo(
-        `the plays run where Ansible is started, and steps run over SSH: write the address of that machine for ${hosts.localHost}. Sources of files and templates are read when the plan is made`,
+        `these plays run on Ansible's control node, but steps always run over SSH: write that machine's address for ${hosts.localHost}. Source files and templates are read during planning`,
       )
     if (unnamed.length > 0)
       todo(
-        `nobody is named who logs in to ${unnamed.join(', ')}: with Ansible it is whoever starts it, here root; name another one as in ssh: { user: ann, sudo: nopasswd }`,
+        `no SSH user is set for ${unnamed.join(', ')}: Ansible uses your local user name, runbook uses root; to change that, write e.g. ssh: { user: ann, sudo: nopasswd }`,
       )
     if ([...this.#store.inventory.values()].some(values => findOverridingVault(values, '') !== undefined))
-      todo(
-        'an encrypted file may also say who logs in and who runs tasks (ansible_user, ansible_become): that is not followed',
-      )
+      todo('an encrypted file may also set ansible_user or ansible_become: such settings were not imported')
     // The inventory was imported first, with warnings about secrets and Jinja values that it had to skip.
     // Importing the tasks has converted those values, so drop these warnings.
     const isSettled = (text: string): boolean =>

@@ -64,7 +64,7 @@ export function refuseTask(
   // Exception: the variables of a `set_fact` with a condition stay usable, because hosts that skip it keep their old values.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.setByTasks.set(variable, {
-      whyUnusable: `is set by '${name}', which is not translated`,
+      whyUnusable: `is set by '${name}', which was not converted`,
     })
   return [step]
 }

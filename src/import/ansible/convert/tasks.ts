@@ -161,7 +161,11 @@ export class TaskConverter {
     const scope = withTaskVariables(task, inherited.scope)
     const tags = call.module.startsWith('import') ? [] : addTags(inherited.tags, task, scope)
     if (tags.includes('never') && !inherited.isAlways && !addTags([], task, scope).includes('always')) {
-      this.#conversion.report.add(location, title, reportDropped("its tag 'never' keeps it from running"))
+      this.#conversion.report.add(
+        location,
+        title,
+        reportDropped("the task has the tag 'never', so it does not run"),
+      )
       return []
     }
     const { pairs, rest } = parseKeyValuePairs(stringifyValue(task['include']))
@@ -206,14 +210,14 @@ export class TaskConverter {
   ): readonly CustomStep[] {
     const action = stringifyValue(args['_raw_params'])
     if (/^(noop|reset_connection|refresh_inventory|clear_host_errors)$/.test(action)) {
-      this.#conversion.report.addUnneeded(location, title, 'it changes no host')
+      this.#conversion.report.addUnneeded(location, title, 'the task changes nothing on any host')
       return []
     }
     if (/^end_(host|play)$/.test(action) && scope.fields.loopVars.size === 0) {
       const when = allOf([outerWhen, translateCondition(task['when'], scope)])
       if (action === 'end_play' && when !== 'true')
         scope.warnOutcomeMayDiffer(
-          'each host asks for itself whether the play ends, and in Ansible the first host decides for all',
+          "each host evaluates the 'end_play' condition itself; in Ansible the first host decides for all",
         )
       this.#hasEnded = anyOf([this.#hasEnded, when])
       this.#conversion.report.addTranslated(location, title, 'when')
@@ -221,16 +225,15 @@ export class TaskConverter {
     }
     if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
     if (outerWhen !== 'true' || task['when'] !== undefined)
-      scope.warnOutcomeMayDiffer(
-        'handlers run at this place also where the condition of the task does not hold',
-      )
+      scope.warnOutcomeMayDiffer("handlers are flushed here even if the task's condition is false")
     return this.flushHandlers()
   }
 
   #enter(task: VariableMap, outer: InheritedContext, isDynamic: boolean): InheritedContext {
     const { causes, rest } = splitChangeTrigger(task['when'], this.#conversion)
     if (causes === undefined) return inheritVarsAndCondition(task, inheritKeywords(task, outer), isDynamic)
-    if (outer.causes !== undefined) throw new UnsupportedError('tasks that follow two changes')
+    if (outer.causes !== undefined)
+      throw new UnsupportedError("nested 'is changed' conditions are not supported")
     const remainingTask = { ...task, when: causes.length === 0 ? false : rest }
     return { ...inheritVarsAndCondition(remainingTask, inheritKeywords(task, outer), isDynamic), causes }
   }
@@ -276,7 +279,7 @@ export class TaskConverter {
     if (loop !== undefined) markFactsSetInLoopAsUnusable(store.setByTasks, before)
     if (isNewStyleInclude && listAllSteps(steps).some(({ tags = [] }) => tags.length > outer.tags.length))
       taskScope.warnOutcomeMayDiffer(
-        'a tag of the include or of a task chooses the step, and Ansible asks both',
+        'a tag of either the include or the task selects the step; Ansible requires both',
       )
     if (loop === undefined || steps.length === 0) return steps
     return [
@@ -292,7 +295,7 @@ export class TaskConverter {
     const { _raw_params: raw, file = raw, ...others } = args
     const [unsupported] = Object.keys(others)
     if (unsupported !== undefined || /\s\w+=/.test(stringifyValue(file).replaceAll(/\{\{.*?\}\}/g, '')))
-      throw new UnsupportedError('an include with more than a file')
+      throw new UnsupportedError('an include with arguments other than the file is not supported')
     const outerWhen = allOf(inherited.when.map(translate => translate(inherited.scope)))
     const scope = inherited.scope.assuming(outerWhen)
     const candidates = listCandidates(task, file, scope, name => findTaskFile(name, location, scope))
@@ -326,7 +329,7 @@ export class TaskConverter {
     if (isIncluded.every(value => value === false)) return
     if (!isIncluded.includes(true))
       scope.warnOutcomeMayDiffer(
-        'later tasks see the variables of the roles that it imports, even if all hosts skip it',
+        'later tasks see the variables of the roles imported here, even if all hosts skip this task',
       )
     this.#laterRoles = [...this.#laterRoles, ...added]
   }
@@ -347,7 +350,7 @@ export class TaskConverter {
     const defaults: VariableMap = { public: false, allow_duplicates: true }
     const unsupported = Object.keys(others).find(key => others[key] !== defaults[key])
     if (typeof name !== 'string' || unsupported !== undefined)
-      throw new UnsupportedError(`a role with '${unsupported ?? 'no name'}'`)
+      throw new UnsupportedError(`a role with '${unsupported ?? 'no name'}' is not supported`)
     const { inherited, tasks, meta } = enterRole(
       { name, vars: asMap(asMap(entry)['vars']) },
       stringifyValue(from),

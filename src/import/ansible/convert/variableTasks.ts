@@ -21,8 +21,9 @@ export function convertSetFactOrIncludeVars(
   const hasLoop = findLoopKey(task) !== undefined && !isFirstFound(task)
   const isInLoop = inherited.scope.fields.loopVars.size > 0
   if (call.module === 'set_fact' ? hasLoop && isInLoop : hasLoop || isInLoop)
-    throw new UnsupportedError(`'${call.module}' in a loop`)
-  if (inherited.causes !== undefined) throw new UnsupportedError(`'${call.module}' in a handler`)
+    throw new UnsupportedError(`'${call.module}' is not supported in a loop`)
+  if (inherited.causes !== undefined)
+    throw new UnsupportedError(`'${call.module}' is not supported in a handler`)
   const { scope, runsOnce } = inheritKeywords(task, {
     ...inherited,
     scope: withTaskVariables(task, inherited.scope),

@@ -134,7 +134,7 @@ export function layOutRepository(playbooks: ReadonlyMap<string, readonly Playboo
           additions,
           parts.map(part => Object.keys(part.hosts.hosts)),
         )
-      : { difference: 'the login or a vault' }
+      : { difference: 'the SSH login or a vault file' }
     if (!('difference' in unified)) {
       addPlaybook(path, unified, parts)
       continue
@@ -143,7 +143,7 @@ export function layOutRepository(playbooks: ReadonlyMap<string, readonly Playboo
       INVENTORY_NAME,
       parts.map(({ inventory }) => inventory),
     )
-    const note = `${unified.difference} depends on the inventory's hosts or values, so each inventory has a playbook of its own`
+    const note = `${unified.difference} depends on the inventory's hosts or values, so each inventory gets its own playbook`
     for (const part of parts)
       addPlaybook(nameFor(part), converted[part.index] ?? part.converted, [part], note)
   }

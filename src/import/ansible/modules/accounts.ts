@@ -55,10 +55,10 @@ const convertUser: ModuleConverter = (args, task) => {
     comment: comment === '' ? undefined : comment,
   })
   if (comment === '') task.scope.warn('an existing account keeps its comment: Ansible clears it')
-  if (hasHome) task.scope.warnOfRareCase('an existing account whose home folder is missing does not get one')
+  if (hasHome) task.scope.warnOfRareCase('a missing home folder is not created for an existing account')
   if (group === undefined || group.includes('null'))
     task.scope.warn(
-      "if a group has the name of a new account, it becomes the account's group: Ansible takes 'users'",
+      "an existing group with a new account's name becomes its primary group; Ansible uses 'users'",
     )
   const added = appends && groups !== undefined && groups.length > 0 ? { groups: [...groups] } : {}
   const setGroups = checkedScript(task, SET_GROUPS_SCRIPT, HAS_GROUPS_SCRIPT, [name, ...(groups ?? [])])
@@ -90,7 +90,8 @@ function addUser(
   return { purpose: 'create', ...checkedCommand(task, useradd, ['getent', 'passwd', name]) }
 }
 
-const PASSWORD_NOT_COPIED = "a password is not copied: name where its hash is, as in password: 'env:HASH'"
+const PASSWORD_NOT_COPIED =
+  "passwords are not imported: refer to the hash as a secret, as in password: 'env:HASH'"
 
 function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly password?: string } {
   const given = args.take('password')
@@ -105,7 +106,7 @@ function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly pass
   const isTextOnSomeHostsOnly = texts.length > 0 && texts.length < values.length
   if (!texts.every(isLockMark) || isTextOnSomeHostsOnly) throw new UnsupportedError(PASSWORD_NOT_COPIED)
   if (texts.length > 0) {
-    scope.warn('a new account has no password, and that of an existing account is not locked')
+    scope.warn("a new account gets no password, but an existing account's password is not locked")
     return {}
   }
   if (update !== 'always') scope.warn('the password is also set on an existing account')
@@ -135,7 +136,7 @@ const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys
  */
 function createStepAssertingKeysAreInHome(user: string, keysPath: string, task: TaskContext): ConvertedStep {
   if (!task.scope.listTextsOf(keysPath).every(text => text.endsWith('/.ssh/authorized_keys')))
-    throw new UnsupportedError("a 'path' of keys outside of the home folder")
+    throw new UnsupportedError("a key file ('path') outside the home folder is not supported")
   const isInHome = '[ "$2" = "$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys" ]'
   const printErrorAndFail = '! echo "$2 is not in the home folder of $1"'
   const assertion = `${isInHome} || ${printErrorAndFail}`
@@ -148,7 +149,8 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
   const key = args.requireText('key')
   const { cel, constant } = fromPlaybookValue(key)
   const texts = task.scope.listTexts(cel)
-  if (texts.some(text => /^https?:/.test(text))) throw new UnsupportedError('keys from the web')
+  if (texts.some(text => /^https?:/.test(text)))
+    throw new UnsupportedError('SSH keys from a URL are not supported')
   const isKeyLine = (line: string): boolean => line !== '' && !line.startsWith('#')
   const mayBeSeveral = texts.length === 0 || texts.some(text => text.includes('\n'))
   const computedLines = `\${{ lines(toText(${cel})).filter(line, line.trim() != "" && !line.startsWith("#")) }}`
@@ -161,10 +163,10 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
     return { command: { argv: shellScript(filterKeys, name, ...keys), unless, user: name } }
   }
   task.scope.warnOfRareCase(
-    'lines of keys stay as and where they are written: Ansible rewrites and reorders them',
+    'lines in authorized_keys keep their form and order; Ansible rewrites and reorders them',
   )
   task.scope.warnOfRareCase(
-    'an existing .ssh folder keeps its mode, and a last line without a line end gets one: Ansible sets 0700, and joins a key to that line',
+    'an existing .ssh folder keeps its mode, and a missing final newline is added; Ansible sets 0700, and appends the key to the last line',
   )
   const isExclusive = args.flag('exclusive') === true
   const path = args.text('path')

@@ -28,7 +28,7 @@ export function readAbsolutePathArgument(
   const path = editAroundExpressions(expanded, text => text.replaceAll(/\/(\.?\/)+/g, '/'))
   if (task.scope.listValuesOf(path).some(isDeferred))
     throw new UnsupportedError(
-      'the path is a secret or may be set in an encrypted file, and a plan has to show it',
+      'a plan must show this path, but it is a secret or may come from an encrypted file',
     )
   // Allow an empty path if the task has a condition, because a task that is switched off often has its path set to ''.
   // If the step does run with an empty path, runbook rejects it then.
@@ -38,7 +38,7 @@ export function readAbsolutePathArgument(
   const hostDependentPath = possiblePaths.find(value => !value.startsWith('/') || /\$[{\w]/.test(value))
   if (hostDependentPath !== undefined)
     throw new UnsupportedError(
-      `Ansible works out the path '${hostDependentPath}' on the host: write it in full`,
+      `Ansible expands the path '${hostDependentPath}' on the host: write the full path`,
     )
   if (!possiblePaths.some(value => value.includes('//'))) return path
   return `\${{ replaceMatches(${fromPlaybookValue(path).cel}, "/+", "/") }}`
@@ -56,7 +56,7 @@ export function readModeAndOwnership(
   const mode = readMode(args, task, sourceMode)
   const [owner, group] = ['owner', 'group'].map(key => args.optionalText(key)?.replace(/^0$/, 'root'))
   if (/^\d+$/.test(owner ?? '') || /^\d+$/.test(group ?? ''))
-    throw new UnsupportedError('an owner or group is given by its number: write its name')
+    throw new UnsupportedError('numeric owners and groups are not supported: write the name')
   return omitUndefined({ mode, owner, group })
 }
 
@@ -86,16 +86,16 @@ export function completeAttributes(
   if (isRelativeMode(given.mode)) {
     attributes.mode = formatMode(applySymbolicMode(given.mode, defaultMode, kind === 'folder'))
     task.scope.warn(
-      `'${given.mode}' becomes ${attributes.mode}: Ansible starts from the mode of an existing ${kind}`,
+      `mode '${given.mode}' becomes the fixed mode ${attributes.mode}; Ansible applies it to the existing ${kind}'s mode`,
     )
   }
   if (kind === 'file' && (attributes.owner === undefined || attributes.group === undefined))
     task.scope.warnOfRareCase(
-      "a file that replaces a link keeps the owner and group of the link's target unless they are named",
+      "a file that replaces a link keeps the owner and group of the link's target unless the step sets them",
     )
   if (task.user === undefined) return attributes
   task.scope.warn(
-    'the task runs as another user: here root writes the path and gives it to the user, and its group is not that of the user unless it is named',
+    "root writes the path and makes the task's user its owner; the path gets that user's group only if you set 'group'",
   )
   return { owner: task.user, ...attributes }
 }
@@ -111,7 +111,7 @@ function readMode(
   const number = values.find(value => typeof value === 'number')
   if (number !== undefined)
     throw new UnsupportedError(
-      `mode ${number} without quotes is another number to Ansible: write it as in '0644'`,
+      `mode ${number} without quotes is a different number to Ansible: quote it, as in '0644'`,
     )
   const isOctal = values.every(value => value === null || /^[0-7]{3,4}$/.test(stringifyValue(value)))
   const mode = isOctal ? args.optionalText('mode') : args.choice('mode')
@@ -131,5 +131,6 @@ export function readValidateCommand(args: ModuleArgs): { readonly validate?: { a
 }
 
 export function remarkOnBackup(args: ModuleArgs, { scope }: TaskContext): void {
-  if (args.flag('backup') === true) scope.warn('no backup of the old file is left beside it')
+  if (args.flag('backup') === true)
+    scope.warn("'backup' is left out: no copy of the old file is kept beside it")
 }

@@ -22,9 +22,9 @@ const convertAssert: ModuleConverter = (args, { scope }) => {
   args.ignore('success_msg', 'quiet')
   const that = args.take('that')
   const holds = translateCondition(that, scope.with({ isUnconditional: false }))
-  const message = readFailureMessageAsCel(args, `this does not hold: ${stringifyValue(that)}`)
+  const message = readFailureMessageAsCel(args, `assertion failed: ${stringifyValue(that)}`)
   return holds === 'true'
-    ? { unneeded: 'the assertion always holds' }
+    ? { unneeded: 'the assertion is always true' }
     : createStepRefusingPlanIf(negate(holds), message)
 }
 
@@ -53,7 +53,7 @@ function createSleepStep(seconds: number): ConvertedStep {
 
 const convertWaitFor: ModuleConverter = (args, { scope }) => {
   args.ignore('msg', 'sleep', 'connect_timeout')
-  if (args.take('delay')) scope.warn("'delay' is left out: the step looks at once")
+  if (args.take('delay')) scope.warn("'delay' is left out: the step starts checking immediately")
   const state = args.choice('state') ?? 'started'
   const [address, port, path] = [args.text('host'), args.text('port'), args.text('path')]
   const limit = readSeconds(args, 'timeout')
@@ -71,14 +71,14 @@ const convertUri: ModuleConverter = (args, { scope }) => {
   args.ignore('timeout', 'return_content', 'body_format', 'use_proxy')
   args.requireDefaults({ method: 'GET' })
   const status = Number(args.choice('status_code') ?? 200)
-  if (!Number.isInteger(status)) throw new UnsupportedError("several values under 'status_code'")
+  if (!Number.isInteger(status)) throw new UnsupportedError("'status_code' must be a single number")
   const http = {
     url: args.requireText('url'),
     status,
     ...(args.flag('validate_certs') === false && { insecure: true }),
   }
   scope.warn(
-    'the address is asked when the plan is made, and until it answers with the status, so it must not change anything; redirects are not followed',
+    'the URL is requested during planning and polled until it returns the status, so the request must change nothing; redirects are not followed',
   )
   return { waitFor: { http } }
 }
@@ -103,8 +103,8 @@ export const checkModules: ModuleTable = {
   wait_for: convertWaitFor,
   uri: convertUri,
   pause: convertPause,
-  setup: skipWithReason('hosts are asked anyhow'),
-  gather_facts: skipWithReason('hosts are asked anyhow'),
-  ping: skipWithReason('hosts are asked anyhow'),
-  wait_for_connection: skipWithReason('a step that reboots waits for its host'),
+  setup: skipWithReason('runbook queries the hosts anyway'),
+  gather_facts: skipWithReason('runbook queries the hosts anyway'),
+  ping: skipWithReason('runbook queries the hosts anyway'),
+  wait_for_connection: skipWithReason("a 'reboot' step waits for its host anyway"),
 }

@@ -86,7 +86,7 @@ function withResultsAsArguments(script: string, { scope }: TaskContext): readonl
   const startsInterpreter =
     listInterpretedWords(written.split(/[\s;&|]+/)).length > 0 || /\| *\S*sh\b/.test(written)
   if (results.length === 0 || hasQuotesOrParameters || startsInterpreter) return [script]
-  scope.warn("an earlier step's output is one argument here, and Ansible splits it at blanks")
+  scope.warn("an earlier step's output is passed as one argument; Ansible splits it at spaces")
   return [withParameters, 'sh', ...results]
 }
 
@@ -121,23 +121,25 @@ export function resolveCreatesOrRemovesPath(
   const values = scope.listTextsOf(path).filter(value => value !== '')
   const needsShellExpansion = (text: string): boolean => /[*?[~]|\$\w/.test(text)
   if ([path.replaceAll(/\$\{\{.*?\}\}/g, ''), ...values].some(needsShellExpansion))
-    throw new UnsupportedError("a pattern under 'creates' or 'removes'")
+    throw new UnsupportedError("wildcards, '~' and '$' are not supported in 'creates' or 'removes'")
   const possiblePaths = path.startsWith('${{') ? values : [path]
   if (possiblePaths.length === 0 && folder !== undefined)
     scope.warnOfRareCase(
-      "the path under 'creates' or 'removes' must be absolute: Ansible reads others from 'chdir'",
+      "the path under 'creates' or 'removes' must be absolute; Ansible resolves relative paths from 'chdir'",
     )
   const relativePaths = possiblePaths.filter(text => !text.startsWith('/'))
   if (relativePaths.length === 0) return path
   if (folder === undefined || relativePaths.length < possiblePaths.length)
-    throw new UnsupportedError("'creates' or 'removes' from an unknown folder")
+    throw new UnsupportedError("'creates' or 'removes' is relative to an unknown folder")
   return `${folder}/${path}`
 }
 
 function readCommandArgv(line: string, args: ModuleArgs, task: TaskContext): readonly string[] {
   const argv = args.list('argv') ?? splitCommandLine(line, task)
   if ([...task.scope.listWordsOf(argv), ...argv].some(word => /^~|\$(\w|\{\w)/.test(word)))
-    throw new UnsupportedError("'$' or '~', which Ansible fills in on the host: write the path")
+    throw new UnsupportedError(
+      "the command has '$' or '~', which Ansible expands on the host: write the full path",
+    )
   return argv
 }
 
@@ -164,7 +166,7 @@ function splitCommandLine(written: string, { scope }: TaskContext): readonly str
     return `\u0001${expressions.push({ text, isQuoted: splitWordsBeforeComment(`${before}x`) === undefined }) - 1}\u0001`
   })
   const words = splitWordsBeforeComment(marked.replaceAll('#', '\u0002'))
-  if (words === undefined) throw new UnsupportedError('a quote that is not closed')
+  if (words === undefined) throw new UnsupportedError('the command has an unclosed quote')
   return words.map(word => {
     const parts = [...word.matchAll(/\u0001(\d+)\u0001/g)].flatMap(
       ([, index]) => expressions[Number(index)] ?? [],
@@ -191,11 +193,11 @@ function splitCommandLine(written: string, { scope }: TaskContext): readonly str
     )
     if (!mayBeSplit) return text
     if (scope.fields.store.facts.usesSavedResult(text)) {
-      scope.warn("an earlier step's output is one argument here, and Ansible splits it at blanks")
+      scope.warn("an earlier step's output is passed as one argument; Ansible splits it at spaces")
       return text
     }
     if (/\s/.test(word) || parts.some(part => part.isQuoted))
-      throw new UnsupportedError('a variable with blanks stands next to a quoted text')
+      throw new UnsupportedError('a variable that may contain spaces is joined to a quoted string')
     const { cel } = fromPlaybookValue(text)
     return `\${{ words(${cel.startsWith('text(') ? cel : `toText(${cel})`}) }}`
   })
@@ -234,7 +236,7 @@ const convertGit: ModuleConverter = (args, task) => {
   args.ignore('depth', 'accept_hostkey', 'accept_newhostkey', 'single_branch')
   args.requireDefaults({ update: true, clone: true, bare: false, remote: 'origin', track_submodules: false })
   if (args.flag('force') === true)
-    task.scope.warn("'force' is left out: changes in the checkout are not thrown away")
+    task.scope.warn("'force' is left out: local changes in the checkout are never discarded")
   if (args.flag('recursive') !== false) task.scope.warn('submodules are not checked out')
   const url = args.requireText('repo', 'name')
   const path = args.requireText('dest')
@@ -242,7 +244,7 @@ const convertGit: ModuleConverter = (args, task) => {
   const names = task.scope.listTextsOf(version)
   if (names.includes('HEAD'))
     task.scope.warn(
-      'a checkout of another branch moves to the default branch, and stays on its own in Ansible',
+      'a checkout of another branch is switched to the default branch; Ansible keeps its branch',
     )
   // Ansible's `version` may be a commit, a tag or a branch, but runbook must be told which. So guess from the name.
   // A wrong guess is reported when the plan is made.
@@ -256,9 +258,11 @@ const convertReboot: ModuleConverter = (args, task) => {
   const seconds = args.choice('reboot_timeout')
   if (!task.isHandler)
     throw new UnsupportedError(
-      "a reboot in every run: 'reboot: {}' reboots where the system asks for it, and 'onChange' after certain steps",
+      "the task reboots in every run: use 'reboot: {}' to reboot if the system needs it, or 'onChange' to reboot after a change",
     )
-  task.scope.warn("the step waits for the host in its own way, without 'test_command' and delays")
+  task.scope.warn(
+    "'test_command' and the delays are ignored: runbook has its own check that the host is back",
+  )
   return {
     reboot: seconds === undefined ? {} : { withinSeconds: Math.min(7200, Math.max(30, Number(seconds))) },
   }

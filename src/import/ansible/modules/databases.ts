@@ -138,7 +138,7 @@ const convertPostgresqlUser: ModuleConverter = (args, task) => {
   const role = createStepRunningGeneratedSql([create, ...updates], env, task)
   if (PASSWORD === undefined) return role
   task.scope.warn(
-    'an empty password leaves the stored one as it is, and the check of a password needs python3 on the host',
+    'an empty password leaves the stored password unchanged, and checking a password needs python3 on the host',
   )
   const QUERY = `\\set password \`printenv PASSWORD\`\nALTER USER :"name" PASSWORD :'password';`
   const check = `${DEFINE_SQL_FUNCTION}\n[ -z "$PASSWORD" ] || QUERY="SELECT rolpassword FROM pg_authid WHERE rolname = :'name';" sql | python3 -c '${MATCHES_PASSWORD}'`
@@ -191,7 +191,7 @@ const convertMysqlDatabase: ModuleConverter = (args, task) => {
     COLLATION: 'collation',
   })
   if (task.scope.mayMatch(env['NAME'] ?? '', /[,[]|^[\s`]|\s$/))
-    throw new UnsupportedError('several databases in one task, or a name with quotes or blanks around it')
+    throw new UnsupportedError('the task must name one database, without quotes or surrounding spaces')
   if (args.text('target') !== undefined) throw new UnsupportedError("'target' has no runbook equivalent")
   const count =
     'count=$(echo "SELECT count(*) FROM information_schema.schemata WHERE schema_name = $(text "$NAME")" | sql) || exit'
@@ -227,7 +227,7 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
   if (args.isStateAbsent()) return asIrreversible(createMysqlStep(drop, given, task))
   if (task.scope.mayMatch(given['PRIV'] ?? '', /[({]|REQUIRE|(^|\/) *(FUNCTION|PROCEDURE) /i))
     throw new UnsupportedError(
-      "privileges on columns or routines, or as a map: write them as in 'shop.*:SELECT,INSERT'",
+      "privileges on columns or routines, or as a map, are not supported: write e.g. 'shop.*:SELECT,INSERT'",
     )
   if (task.scope.mayMatch(given['NAME'] ?? '', /['\\]/))
     task.scope.warn(

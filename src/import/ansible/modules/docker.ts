@@ -40,7 +40,7 @@ const convertObject =
     const { argv, ...input } = readCreation(args, name)
     const isAbsent = shellScript('docker info && ! "$@"', ...inspect)
     if (args.isStateAbsent()) return checkedCommandAsUser(task, ['docker', kind, 'rm', name], isAbsent)
-    task.scope.warn(`an existing ${kind} stays as it is, and Ansible may replace one that differs`)
+    task.scope.warn(`an existing ${kind} is left unchanged; Ansible may replace it if its settings differ`)
     const { command } = checkedCommandAsUser(task, ['docker', kind, 'create', ...argv], inspect)
     return { command: { ...command, ...input } }
   }
@@ -50,7 +50,8 @@ function readData(args: ModuleArgs, name: string): { argv: string[]; stdin?: str
 }
 
 const convertSwarm: ModuleConverter = (args, task) => {
-  if (args.peek('state') === 'join') throw new UnsupportedError("the section 'swarm:' joins nodes")
+  if (args.peek('state') === 'join')
+    throw new UnsupportedError("use the playbook's 'swarm:' section to join nodes")
   args.requireDefaults({ state: 'present' })
   task.scope.warn('an existing swarm keeps its settings')
   const options = readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr'])
@@ -60,14 +61,15 @@ const convertSwarm: ModuleConverter = (args, task) => {
 }
 
 function runEveryTime(argv: string[], { user, env, scope }: TaskContext, stdin?: string): ConvertedStep {
-  scope.warn("Docker's client does this in every run, so the step always counts as a change")
+  scope.warn('the step runs the docker command in every run, so it always counts as changed')
   return { command: { argv, ...omitUndefined({ stdin, user, env: env && { ...env } }) } }
 }
 
 const convertStack: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present' })
   const files = asList(args.take('compose')).flatMap(file => {
-    if (typeof file !== 'string') throw new UnsupportedError("a stack that is written out under 'compose'")
+    if (typeof file !== 'string')
+      throw new UnsupportedError("an inline stack under 'compose' is not supported: use a file")
     return ['--compose-file', convertString(file, task.scope)]
   })
   const options = readOptions(args, ['resolve_image'], ['prune', 'with_registry_auth'])
@@ -149,7 +151,7 @@ const CONTAINER_RUNS = `[ "$(docker container inspect --format '{{.State.Running
  */
 function readMap(args: ModuleArgs, key: string, { scope }: TaskContext): { [name: string]: string } {
   const given = args.take(key) ?? {}
-  if (!isObject(given)) throw new UnsupportedError(`'${key}' that is given by an expression`)
+  if (!isObject(given)) throw new UnsupportedError(`an expression is not supported as the value of '${key}'`)
   return mapValues(asMap(convertValue(given, scope, [key])), stringifyValue)
 }
 
@@ -166,12 +168,12 @@ const convertContainer: ModuleConverter = (args, task) => {
   const networks = asList(args.take('networks')).map(network => {
     const { name: given, ...others } = asMap(network)
     if (typeof given !== 'string' || Object.keys(others).length > 0)
-      throw new UnsupportedError("'networks' with more than names")
+      throw new UnsupportedError("only 'name' is supported in the entries of 'networks'")
     return convertString(given, task.scope)
   })
   const command = args.take('command') ?? []
   if (!Array.isArray(command) && /[{#]/.test(stringifyValue(command)))
-    throw new UnsupportedError("'command' with an expression: write it as a list")
+    throw new UnsupportedError("'command' contains an expression: write it as a list")
   const words = Array.isArray(command) ? asList(command) : splitShellWords(stringifyValue(command))
   const options = [
     ...readOptions(args, ['hostname', 'user'], ['init', 'privileged', 'read_only']),
@@ -185,7 +187,7 @@ const convertContainer: ModuleConverter = (args, task) => {
     ...Object.keys(env).map(key => `--env=${key}`),
   ]
   task.scope.warnOutcomeMayDiffer(
-    'a container of the same image keeps its settings, and Ansible replaces one that differs',
+    'a container with the same image is kept even if its settings differ; Ansible replaces it',
   )
   const argv = [...options, image, ...words.map(word => convertString(stringifyValue(word), task.scope))]
   const start = shellScript(START_CONTAINER, name, image, ...argv)

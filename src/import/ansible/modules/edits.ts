@@ -18,12 +18,12 @@ import {
 function readFileEditArguments(args: ModuleArgs, task: TaskContext) {
   remarkOnBackup(args, task)
   if (task.user !== undefined)
-    task.scope.warn('the task runs as another user: here root edits the file, and owns it if it is new')
+    task.scope.warn("root edits the file instead of the task's user, so a new file belongs to root")
   const path = readAbsolutePathArgument(args, task, 'path', 'dest', 'destfile', 'name')
   const attributes = readAbsoluteModeAndOwnership(args, task)
   if (Object.keys(attributes).length > 0)
     task.scope.warnOfRareCase(
-      'if the path is a link, its target gets the mode and owner, which Ansible may give to the link',
+      'if the path is a link, mode and owner are set on its target; Ansible may set them on the link',
     )
   return { path, ...attributes, ...readValidateCommand(args) }
 }
@@ -32,7 +32,7 @@ const PYTHON_ONLY_SYNTAX = /\(\?(<?[=!]|P=|[#(]|[a-z]*[xaLu][a-z]*\))|\\[1-9Z]|\
 const CAN_MATCH_NEWLINE = /(\\[sWDn]|\[\^[^\]]*\]|\[[^\]]*\\s[^\]]*\])\+?\)?\$?$|\\n/
 const UNSUPPORTED_ESCAPE = /\\(g<\D|\d\d|0|[abfrv])/
 
-const FINAL_LINE_END = 'a file whose last line has no line end gets one when it is edited'
+const FINAL_LINE_END = 'editing the file adds a missing final newline'
 
 const KEEPS_LINK = 'a link stays a link and its target is edited: Ansible replaces the link by a file'
 
@@ -47,7 +47,7 @@ function requireRe2Pattern<Pattern extends string | undefined>(pattern: Pattern,
   )
   if (unsupportedPattern !== undefined)
     throw new UnsupportedError(
-      `the pattern '${unsupportedPattern}' is not one of RE2: no look-around, no back references`,
+      `the pattern '${unsupportedPattern}' is not valid RE2, which has no look-around or back references`,
     )
   return pattern
 }
@@ -58,7 +58,7 @@ function requireRe2Pattern<Pattern extends string | undefined>(pattern: Pattern,
  */
 function checkLinePattern(pattern: string | undefined, task: TaskContext): string | undefined {
   if (listPossibleTexts(pattern, task).some(text => CAN_MATCH_NEWLINE.test(text)))
-    task.scope.warn('the end of the pattern can match the line end in Ansible, and cannot here')
+    task.scope.warn('the pattern cannot match the newline at the end of a line; in Ansible it can')
   return requireRe2Pattern(pattern, task)
 }
 
@@ -75,7 +75,7 @@ function readInsertPosition(
   const mayExpandToBofOrEof = (text: string | undefined): boolean =>
     text?.includes('${{') === true && listPossibleTexts(text, task).some(value => /^[BE]OF$/.test(value))
   if (mayExpandToBofOrEof(after) || mayExpandToBofOrEof(before))
-    throw new UnsupportedError("a variable contains 'BOF' or 'EOF'")
+    throw new UnsupportedError("'BOF' and 'EOF' must be written literally, not in a variable")
   if (before === 'BOF' || (after === 'BOF' && unit === 'line')) return { insertAt: 'start' }
   return omitUndefined({
     insertAfter: checkLinePattern(after === 'EOF' ? undefined : after, task),
@@ -93,7 +93,7 @@ export function escapeRegexCharacters(text: string): string {
 
 const convertLineInFile: ModuleConverter = (args, task) => {
   task.scope.warnOfRareCase(
-    `${FINAL_LINE_END}, and a line with a Windows line end is not taken for the wanted line`,
+    `${FINAL_LINE_END}, and a line that ends in CRLF does not count as the wanted line`,
   )
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readFileEditArguments(args, task)
@@ -109,14 +109,12 @@ const convertLineInFile: ModuleConverter = (args, task) => {
   )
   if (state === 'absent' && match !== undefined && !match.includes('null'))
     return { line: { ...target, match, state } }
-  if (line === undefined) throw new UnsupportedError("there is no 'line'")
+  if (line === undefined) throw new UnsupportedError("the task has no 'line'")
   if (listPossibleTexts(line, task).some(text => text.trim() === '' || text.includes('\n')))
     throw new UnsupportedError("'line' must be exactly one non-empty line")
   if (state === 'absent') return { line: { ...target, line, ...omitUndefined({ match }), state } }
   if (hasBackrefs && match !== undefined) {
-    task.scope.warn(
-      "with 'backrefs', every line that the pattern matches is replaced here, and only the last one in Ansible",
-    )
+    task.scope.warn("with 'backrefs', every matching line is replaced; Ansible replaces only the last match")
     return { replace: { ...target, match: `^.*?(?:${match}).*$`, with: line } }
   }
   const edit = { ...target, line, ...omitUndefined({ match }) }
@@ -125,12 +123,12 @@ const convertLineInFile: ModuleConverter = (args, task) => {
 
 const convertBlockInFile: ModuleConverter = (args, task) => {
   task.scope.warnOfRareCase(
-    `${FINAL_LINE_END}, and an end marker in that line counts, which Ansible overlooks`,
+    `${FINAL_LINE_END}, and an end marker in such a last line is recognized, unlike in Ansible`,
   )
   const state = args.isStateAbsent() ? 'absent' : 'present'
   const target = readFileEditArguments(args, task)
   task.scope.warnOfRareCase(
-    'if the file has several blocks with these markers, or a marker twice, the first counts: Ansible takes the last',
+    "if a block's marker line occurs more than once, runbook uses the first; Ansible uses the last",
   )
   const content = args.text('block', 'content') ?? ''
   const markers = {
@@ -142,7 +140,7 @@ const convertBlockInFile: ModuleConverter = (args, task) => {
   const mayBeEmpty = listPossibleTexts(content, task).includes('')
   if (state === 'absent' || mayBeEmpty)
     task.scope.warnOfRareCase(
-      'after removing a block, Ansible adds a missing last line end only in its second run',
+      'after removing a block, Ansible adds a missing final newline only in its second run',
     )
   if (state !== 'absent' && mayBeEmpty && create)
     task.scope.warn('an empty block creates no file: Ansible creates an empty one')
@@ -158,10 +156,12 @@ const convertReplace: ModuleConverter = (args, task) => {
   if (listPossibleTexts(replacement, task).some(text => UNSUPPORTED_ESCAPE.test(text.replaceAll('\\\\', ''))))
     throw new UnsupportedError('the replacement has an escape sequence other than \\1, \\g<1>, \\n and \\t')
   if (listPossibleTexts(match, task).some(canMatchEmptyString))
-    task.scope.warn('the pattern can match an empty text, and Ansible also finds one after the last line end')
+    task.scope.warn(
+      'the pattern can match the empty string; only Ansible also matches it after the final newline',
+    )
   const [after, before] = ['after', 'before'].map(key => requireRe2Pattern(args.text(key), task))
   if ((after ?? before) !== undefined && (target.mode ?? target.owner ?? target.group) !== undefined)
-    task.scope.warn("mode and owner are also set where 'after' or 'before' finds nothing")
+    task.scope.warn("mode and owner are set even if 'after' or 'before' matches nothing")
   const options = omitUndefined({ with: replacement === '' ? undefined : replacement, after, before })
   return { replace: { ...target, match, ...options } }
 }
@@ -183,7 +183,7 @@ const convertIniFile: ModuleConverter = (args, task) => {
   task.scope.warnOfRareCase(KEEPS_LINK)
   task.scope.warnOfRareCase(FINAL_LINE_END)
   task.scope.warnOfRareCase(
-    'of a section whose header comes twice in a row, the first part is edited: Ansible edits the last',
+    'if the same section occurs twice in a row, runbook edits the first; Ansible edits the last',
   )
   const section = args.requireText('section')
   const option = args.requireText('option')
@@ -192,9 +192,9 @@ const convertIniFile: ModuleConverter = (args, task) => {
   const create = args.flag('create') !== false
   const match = `^[ \\t]*${escapeRegexCharacters(option)}[ \\t]*(=|$)`
   if (state === 'absent') return { line: { ...target, section, match, state } }
-  if (value === undefined) throw new UnsupportedError("there is no 'value'")
+  if (value === undefined) throw new UnsupportedError("the task has no 'value'")
   task.scope.warn(
-    'the option gets the same value, but its place, blank lines and commented-out lines can differ from those that Ansible leaves',
+    "the option gets the same value, but its position, blank lines and commented-out lines can differ from Ansible's result",
   )
   return {
     line: { ...target, section, line: `${option}${separator}${value}`, match, ...(create && { create }) },
@@ -205,14 +205,14 @@ const convertPamLimits: ModuleConverter = (args, task) => {
   args.requireDefaults({ use_max: false, use_min: false })
   remarkOnBackup(args, task)
   task.scope.warnOfRareCase(KEEPS_LINK)
-  task.scope.warnOfRareCase(`${FINAL_LINE_END}, where Ansible joins a new limit to that line`)
+  task.scope.warnOfRareCase(`${FINAL_LINE_END}, whereas Ansible appends a new limit to the last line`)
   const [comment, path = '/etc/security/limits.conf'] = [args.text('comment'), args.text('dest')]
   const fields = ['domain', 'limit_type', 'limit_item'].map(key => args.requireText(key))
   const line = [...fields, args.requireText('value'), ...(comment === undefined ? [] : [`#${comment}`])].join(
     '\t',
   )
   task.scope.warn(
-    'the limit gets the same value, but the blanks and the comment of its line can differ from those that Ansible leaves',
+    "the limit gets the same value, but the spacing and comment of its line can differ from Ansible's result",
   )
   return {
     line: { path, line, match: `^\\s*${fields.map(escapeRegexCharacters).join('\\s+')}\\s`, create: true },

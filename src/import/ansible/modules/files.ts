@@ -40,9 +40,7 @@ function resolveCopyDestination(destination: string, source: string, task: TaskC
     const looksLikeFolder = (target: string) =>
       !target.includes('.') && sources.some(name => !name.includes(target))
     if (targets.some(looksLikeFolder))
-      task.scope.warn(
-        "'dest' is taken for a file: if it is a folder on the host, the step fails, so add the file's name",
-      )
+      task.scope.warn("'dest' is treated as a file, so the step fails if it is a folder: add the file's name")
     return destination
   }
   const lastSegment = editAroundExpressions(source, text => text.replace(/\/+$/, '').replace(/^[^]*\//, ''))
@@ -58,7 +56,7 @@ function findLocalSourceFile(
   { scope }: TaskContext,
 ): FoundFile & { readonly name: string } {
   const name = args.choice('src', [], stripRoleOrPlaybookFolder)
-  if (name === undefined) throw new UnsupportedError("there is no 'src'")
+  if (name === undefined) throw new UnsupportedError("the task has no 'src'")
   const localFile = scope.fields.files.find(name, kind, scope.fields.role)
   if (localFile === undefined) throw new MissingFileError(name)
   return { ...localFile, name }
@@ -76,7 +74,7 @@ function buildSkipIfExistsCondition(
 function remarkOnPrivateFile(text: string, { mode }: FileAttributes, { scope }: TaskContext): void {
   const usesSecret = JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
   if (usesSecret && mode === undefined)
-    scope.warn('no mode is given, and the text has a secret: here other users cannot read the file')
+    scope.warn("the content has a secret and no 'mode' is set, so other users cannot read the file")
 }
 
 const convertCopy: ModuleConverter = (args, task) => {
@@ -90,7 +88,7 @@ const convertCopy: ModuleConverter = (args, task) => {
     const whole = typeof content === 'string' ? translateIfSingleExpression(content, task.scope) : undefined
     const kind = whole && !whole.isSecret ? task.scope.kindOf(whole) : undefined
     if (typeof content === 'object' || kind === 'list' || kind === 'map')
-      throw new UnsupportedError("'content' is a list or a map")
+      throw new UnsupportedError("'content' must be a string, not a list or a map")
     const text = convertString(stringifyValue(content), task.scope)
     const attributes = readNewFileAttributes(args, task)
     remarkOnPrivateFile(text, attributes, task)
@@ -102,7 +100,8 @@ const convertCopy: ModuleConverter = (args, task) => {
   const source = findLocalSourceFile(args, 'files', task)
   if (source.isFolder) return convertFolderCopy(destination, source, args, task)
   const text = task.scope.fields.files.read(source.path) ?? ''
-  if (isEncrypted(text)) throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
+  if (isEncrypted(text))
+    throw new UnsupportedError(`'${source.name}' is encrypted, and the import does not decrypt it`)
   if (hasUrlPassword(text))
     task.scope.warnOutcomeMayDiffer(
       `a URL in '${source.name}' contains a password, which plans show: write content: \${{ secret("file:${source.path}") }}`,
@@ -126,7 +125,7 @@ function convertFolderCopy(
   const folder = destination.replace(/\/+$/, '')
   const path = source.name.endsWith('/') ? folder : resolveCopyDestination(`${folder}/`, source.name, task)
   task.scope.warn(
-    'in a copied folder, links stay links, new programs stay executable, and folders get their mode and owner in another way than in Ansible',
+    'unlike Ansible, a folder copy keeps symlinks and the executable bit of new files, and sets the mode and owner of folders differently',
   )
   return { file: { path, source: source.path, ...readNewFileAttributes(args, task) } }
 }
@@ -137,7 +136,7 @@ function convertCopyWithinHost(
   task: TaskContext,
 ): readonly ConvertedStep[] {
   const source = readAbsolutePathArgument(args, task, 'src')
-  if (source.endsWith('/')) throw new UnsupportedError('a copy of a folder that is on the host')
+  if (source.endsWith('/')) throw new UnsupportedError("copying a folder with 'remote_src' is not supported")
   const path = resolveCopyDestination(destination, source, task)
   // Like Ansible, replace a symlink at the destination instead of writing to its target. So a symlink never counts as a finished
   // copy.
@@ -145,9 +144,9 @@ function convertCopyWithinHost(
   const keepsExisting = args.flag('force') === false
   const attributes = readModeAndOwnership(args, task, 'preserve')
   if (attributes.mode === 'preserve')
-    throw new UnsupportedError("'mode: preserve' for a copy on the host: write the mode")
+    throw new UnsupportedError("'mode: preserve' is not supported with 'remote_src': write the mode")
   if (keepsExisting && Object.keys(attributes).length > 0)
-    task.scope.warn("an existing file gets the mode and owner too, despite 'force: false'")
+    task.scope.warn("mode and owner are also set on an existing file, despite 'force: false'")
   const copy = checkedCommandAsUser(
     task,
     shellScript('{ [ ! -L "$2" ] || rm -- "$2"; } && cp -T --no-preserve=mode -- "$1" "$2"', source, path),
@@ -190,7 +189,7 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   const path = resolveCopyDestination(destination, source, task)
   if (path !== destination)
     task.scope.warn(
-      "the file is named after the address: Ansible prefers the name of a redirect or of the server's answer",
+      'the file name is taken from the URL; Ansible prefers the name from a redirect or a response header',
     )
   const [, sha256, other] =
     /^(?:sha256:([0-9a-fA-F]{64}|\$\{\{[^}]*\}\})|([^]+))$/.exec(args.text('checksum') ?? '') ?? []
@@ -223,9 +222,10 @@ const convertUnarchive: ModuleConverter = (args, task) => {
     : readAbsoluteModeAndOwnership(args, task)
   const source = isOnHost ? args.requireText('src') : findLocalSourceFile(args, 'files', task).path
   if (!isOnHost) {
-    if (mode !== undefined) throw new UnsupportedError("a 'mode' for an archive beside the playbook")
+    if (mode !== undefined)
+      throw new UnsupportedError("'mode' is not supported when unpacking a local archive")
     task.scope.warn(
-      'the archive is unpacked once: files that are changed afterwards are not put back, and owners in the archive are not kept',
+      'the archive is unpacked once: files that are changed afterwards are not restored, and owners in the archive are not kept',
     )
     if (Object.keys(owners).length > 0)
       task.scope.warn("the folder under 'dest' gets the owner and group too")
@@ -241,11 +241,11 @@ const convertUnarchive: ModuleConverter = (args, task) => {
       "the folder under 'dest' keeps its mode and owner: Ansible changes them if it strips folders",
     )
   if (creates !== undefined && task.isHandler)
-    task.scope.warn("after a change, the archive is unpacked despite 'creates'")
+    task.scope.warn("when the handler is notified, the archive is unpacked despite 'creates'")
   if (creates === undefined) task.scope.warn("without 'creates', the archive is unpacked in every run")
   else
     task.scope.warn(
-      "an archive that does not make the path under 'creates' is unpacked in every run",
+      "if the archive does not create the path under 'creates', it is unpacked in every run",
       options.length > 0 ? 'detail' : 'rare',
     )
   return {
@@ -259,7 +259,7 @@ const convertUnarchive: ModuleConverter = (args, task) => {
 const convertFetch: ModuleConverter = (args, task) => {
   args.requireDefaults({ flat: false, fail_on_missing: true })
   args.ignore('dest', 'validate_checksum')
-  task.scope.warn(`the file lands in ${DOWNLOADS_DIR}/HOST, and not under 'dest'`)
+  task.scope.warn(`the file is saved in ${DOWNLOADS_DIR}/HOST, not under 'dest'`)
   return { fetch: { source: readAbsolutePathArgument(args, task, 'src') } }
 }
 

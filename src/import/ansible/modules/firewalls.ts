@@ -40,7 +40,7 @@ const convertUfw: ModuleConverter = (args, task) => {
   if (policy !== undefined) {
     const [target, chain] = [POLICIES[policy], CHAINS[direction ?? 'incoming']]
     if (target === undefined || chain === undefined)
-      throw new UnsupportedError(`'policy: ${policy}' in this direction`)
+      throw new UnsupportedError(`'policy: ${policy}' is not supported for this 'direction'`)
     const check = hasSetting('/etc/default/ufw', `DEFAULT_${chain}_POLICY="${target}"`)
     steps.push({
       purpose: 'policy',
@@ -118,7 +118,7 @@ const convertFirewalld: ModuleConverter = (args, task) => {
   }
   const [entry, another] = Object.entries(omitUndefined(rules))
   if (entry === undefined || another !== undefined)
-    throw new UnsupportedError("'firewalld' without exactly one of 'port', 'service' and 'rich_rule'")
+    throw new UnsupportedError("'firewalld' needs exactly one of 'port', 'service' and 'rich_rule'")
   const [kind, value] = entry
   if (kind === 'port' && zone === undefined && isPermanent && isImmediate)
     return {

@@ -44,7 +44,9 @@ const convertAptRepository: ModuleConverter = (args, task) => {
   const line = stripCommentAndExtraBlanks(args.requireText('repo'), task)
   const { cel } = fromPlaybookValue(line)
   if ([line, ...task.scope.listTextsOf(line)].some(text => text.startsWith('ppa:')))
-    throw new UnsupportedError("a PPA: write a 'packageSource' with its address and key")
+    throw new UnsupportedError(
+      "PPAs are not supported: write a 'packageSource' step with the PPA's URL and key",
+    )
   const address = String.raw`^\S+ (?:\[[^\]]*\] )?(?:\w+://)?(?:\S*@)?[^A-Za-z0-9]*(\S*[A-Za-z0-9]).*`
   const fromAddress = `replaceMatches(replaceMatches(${cel}, ${JSON.stringify(address)}, "\\\\1"), "[^A-Za-z0-9]+", "_")`
   const [only, ...others] = task.scope.listValues(fromAddress)
@@ -55,11 +57,11 @@ const convertAptRepository: ModuleConverter = (args, task) => {
       : `\${{ ${fromAddress} }}`)
   const path = `/etc/apt/sources.list.d/${name || 'imported'}.list`
   const mode = args.text('mode') ?? '0644'
-  task.scope.warn('the source is looked for in its own file only, and not in the other files of apt')
-  if (state === 'absent') task.scope.warn('a file without any source left stays: Ansible removes it')
-  else task.scope.warn(`the file gets mode ${mode} also if it has the source already`)
+  task.scope.warn("runbook looks for the repository only in its own file, not in apt's other source files")
+  if (state === 'absent') task.scope.warn('a source file that becomes empty is kept; Ansible removes it')
+  else task.scope.warn(`the file gets mode ${mode} even if it already lists the repository`)
   task.scope.warnOfRareCase(
-    'the line of the source loses its comment, and other lines keep their blanks: Ansible tidies all files',
+    "the repository's line loses its comment, and other lines keep their spacing; Ansible reformats all files",
   )
   const edit =
     state === 'absent'
@@ -90,7 +92,7 @@ const convertAptKey: ModuleConverter = (args, task) => {
   if (id !== '') task.scope.warn("the 'id' of the key is not checked: add 'sha256'")
   const name = url.replace(/^\w+:\/\//, '').replaceAll(/[^A-Za-z0-9]+/g, '_')
   task.scope.warn(
-    "the key gets a file in /etc/apt/trusted.gpg.d, and must be ASCII-armored: a 'packageSource' takes any key, for one source only",
+    "the key gets a file in /etc/apt/trusted.gpg.d, and must be ASCII-armored: a 'packageSource' step accepts any key format, and trusts the key for one repository only",
   )
   return { download: { url, path: `/etc/apt/trusted.gpg.d/${name}.asc`, mode: '0644' } }
 }
@@ -118,7 +120,7 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
     return value === undefined ? [] : [`${key} = ${value}\n`]
   })
   const mode = args.text('mode')
-  task.scope.warn('the file has this source alone: Ansible keeps other sources in it')
+  task.scope.warn('the file will contain only this repository; Ansible keeps the other entries')
   return {
     file:
       state === 'absent'
@@ -146,16 +148,14 @@ const convertDeb822Repository: ModuleConverter = (args, task) => {
     args.list(key)?.slice(),
   )
   const key = args.text('signed_by')
-  task.scope.warn(
-    "the source's file and key are written in another way, and can have other names than Ansible gives them",
-  )
+  task.scope.warn("the repository's file and key can differ from Ansible's in format and name")
   if (args.isStateAbsent()) return { packageSource: { name, state: 'absent' } }
   const keys = key === undefined ? [] : task.scope.listTextsOf(key)
   const isUrl = keys.length > 0 && keys.every(text => text.startsWith('https://'))
   const isUrlOrPath = isUrl || keys.every(text => text.startsWith('/'))
   if (url === undefined || mirrors.length > 0 || types.join() !== 'deb' || !isUrlOrPath)
     throw new UnsupportedError(
-      "a source with several addresses, source code, or a key that is neither a path nor 'https://'",
+      'several URIs, deb-src, and keys other than a path or an https:// URL are not supported',
     )
   const details = omitUndefined({ suites, components, architectures, [isUrl ? 'keyUrl' : 'signedBy']: key })
   return { packageSource: { name, url, ...details } }

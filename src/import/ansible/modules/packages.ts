@@ -37,7 +37,8 @@ function consumeUnsupportedOptions(args: ModuleArgs, { scope }: TaskContext): vo
     disable_recommends: true,
   })
   for (const key of ['force', 'allow_unauthenticated', 'allow_downgrade', 'disable_gpg_check'])
-    if (args.flag(key) === true) scope.warn(`'${key}' is left out: the step fails where it would be needed`)
+    if (args.flag(key) === true)
+      scope.warn(`'${key}' is left out: the step fails if the installation needs that option`)
   for (const key of ['enablerepo', 'disablerepo', 'default_release'])
     if (args.take(key))
       scope.warn(`'${key}' is left out: packages come from the sources that the host prefers`)
@@ -64,27 +65,27 @@ const createPackageConverter =
     const cleanUp = args.flag('autoremove') === true ? [createAptAutoremoveStep(shouldPurge, task)] : []
     if (!/^(no|false)$/i.test(upgrade) || (names?.join() === '*' && state === 'latest')) {
       if (names !== undefined && names.join() !== '*')
-        throw new UnsupportedError("'upgrade' of some packages")
-      task.scope.warn('all packages are upgraded in one way, whichever kind of upgrade the task names')
+        throw new UnsupportedError("'upgrade' cannot be combined with package names")
+      task.scope.warn('the step does the same upgrade of all packages, whichever upgrade type the task names')
       return [{ package: { upgrade: 'all' } }, ...cleanUp]
     }
     if (names !== undefined && cleanUp.length > 0)
-      task.scope.warn('unused packages are removed also if the named packages need no change')
+      task.scope.warn('unused packages are removed even if the named packages need no change')
     if (refreshes && state === 'present')
       task.scope.warn(
-        "package lists are only refreshed if an installation fails, so it may take an older version: 'state: latest' takes the newest",
+        "package lists are only refreshed if an installation fails, so an older version may be installed: use 'state: latest' for the newest",
       )
     if (names === undefined)
       return cleanUp.length > 0
         ? cleanUp
-        : { unneeded: 'package sources are read where something is installed' }
+        : { unneeded: 'steps that install packages refresh the package lists as needed' }
     if (recommends === true && state !== 'absent')
       task.scope.warnOfRareCase(
-        'recommended packages are not installed where apt on the host is set to leave them out',
+        "recommended packages are not installed if the host's apt configuration disables them",
       )
     if (mayBeApt && state !== 'absent')
       task.scope.warnOfRareCase(
-        "a package that came as a dependency of another stays marked so, and apt's autoremove may remove it",
+        "a package first installed as a dependency stays marked as automatic, so apt's autoremove may remove it",
       )
     const listed = task.scope.listWordsOf(names)
     const special = deb ?? listed.find(name => !PACKAGE_NAME.test(name))
@@ -95,20 +96,23 @@ const createPackageConverter =
       // Ansible installs the packages that a .deb file recommends only if asked to.
       if (deb !== undefined && recommends === undefined)
         task.scope.warn(
-          'no recommended packages are installed: Ansible installs those of missing dependencies',
+          'no recommended packages are installed; Ansible installs them for missing dependencies',
         )
       if (deb !== undefined)
-        task.scope.warn('new dependencies are marked as such, and as manually installed by Ansible')
+        task.scope.warn(
+          'new dependencies are marked as automatically installed; Ansible marks them as manual',
+        )
       if (listed.some(name => name.includes('*')))
         task.scope.warn(
-          'an installed version that fits the pattern stays: Ansible upgrades to the newest that fits',
+          'an installed version that matches the pattern is kept; Ansible upgrades to the newest match',
         )
-      if (names.length > 1) task.scope.warn('if one of the packages is missing, the others are upgraded')
+      if (names.length > 1)
+        task.scope.warn('installing a missing package also upgrades the other listed packages')
       return [createPackageInstallCommand(names, recommends ?? deb === undefined, task), ...cleanUp]
     }
     const condition = skipStepIfPackageListIsEmpty(names, task)
     if (task.ignoresErrors && state === 'present' && mayBeApt) {
-      task.scope.warn('the step is skipped while apt does not know one of the packages')
+      task.scope.warn('the step is skipped as long as apt cannot find one of the packages')
       const install = createPackageInstallCommand(names, recommends !== false, task, SKIP_UNKNOWN_PACKAGES)
       return [{ ...condition, ...install }, ...cleanUp]
     }
@@ -194,7 +198,7 @@ const convertDebconf: ModuleConverter = (args, task) => {
   const question = args.requireText('question', 'selection', 'setting')
   const type = args.choice('vtype')
   if (type === undefined || type === 'password')
-    throw new UnsupportedError("'debconf' without a 'vtype', or with a password")
+    throw new UnsupportedError("'debconf' needs a 'vtype', and passwords are not supported")
   const value =
     (type === 'boolean'
       ? args.choice(['value', 'answer'])?.replace(/^(True|False)$/, word => word.toLowerCase())
@@ -226,7 +230,9 @@ const convertPip: ModuleConverter = (args, task) => {
   const names = (args.list('name') ?? []).map(name => (version === undefined ? name : `${name}==${version}`))
   if ((state !== 'present' && state !== 'latest') || (names.length === 0) === (requirements === undefined))
     throw new UnsupportedError(
-      state === 'absent' ? "'state: absent'" : "'pip' without either 'name' or 'requirements'",
+      state === 'absent'
+        ? "'pip' with 'state: absent' is not supported"
+        : "'pip' needs either 'name' or 'requirements'",
     )
   const toWords = (text: string | undefined): readonly string[] => {
     if (task.scope.mayMatch(text ?? '', /['"\\]/)) throw new UnsupportedError(`quotes in '${text}'`)

@@ -62,9 +62,9 @@ export const convertFile: ModuleConverter = (args, task) => {
   if (state === 'directory') return convertDirectory(path, attributes, isRecursive, task)
   const permissions = createPermissionSteps(path, attributes, task)
   if (state === 'link') {
-    if (!follows && permissions.length > 0) throw new UnsupportedError('the owner of a link itself')
-    if (task.user !== undefined)
-      task.scope.warn('the task runs as another user: here the link belongs to root')
+    if (!follows && permissions.length > 0)
+      throw new UnsupportedError('setting the owner of a symlink itself is not supported')
+    if (task.user !== undefined) task.scope.warn("the link belongs to root instead of the task's user")
     // Like Ansible, apply the mode and owner to the target of the symbolic link.
     return [{ file: { path, state, target: args.requireText('src') } }, ...permissions]
   }
@@ -77,7 +77,7 @@ export const convertFile: ModuleConverter = (args, task) => {
       ? permissions.map(({ purpose, ...step }) => step)
       : checkedCommand(task, exists, exists)
   if (times.some(time => time !== 'preserve'))
-    task.scope.warn('an existing file keeps its times, so the step changes nothing in a second run')
+    task.scope.warn('an existing file keeps its timestamps, so the step changes nothing in a second run')
   else task.scope.warnOfRareCase('the missing target of a link is created: Ansible leaves it missing')
   if (task.user === undefined && !isRelativeMode(attributes.mode))
     return { permissions: { path, ...attributes, create: true } }
@@ -102,7 +102,7 @@ function convertDirectory(
       "missing parents of the folder get mode 0755 and belong to root: Ansible gives them the folder's mode and owner",
     )
   if (isRecursive)
-    task.scope.warn('links below the folder are skipped, and Ansible changes them and their targets')
+    task.scope.warn('symlinks below the folder are skipped; Ansible changes them and their targets')
   // A relative mode such as 'g+w' must keep the folder's other permission bits.
   // A `file` step would reset those bits on every run, so create the folder with mkdir instead.
   const create = isRelative

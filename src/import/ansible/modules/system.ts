@@ -31,7 +31,7 @@ const convertService: ModuleConverter = (args, task) => {
   const reload = reloads
     ? [checkedCommand(task, ['systemctl', executes ? 'daemon-reexec' : 'daemon-reload'], NO_UNIT_IS_STALE)]
     : []
-  if (name === undefined) return reloads ? reload : { unneeded: 'it names no service' }
+  if (name === undefined) return reloads ? reload : { unneeded: 'the task names no service' }
   const isMasked = `[ "$(systemctl is-enabled "$1")" ${masked ? '=' : '!='} masked ]`
   const first: ConvertedStep[] = reload.map(step => ({ purpose: 'read unit files', ...step }))
   if (masked !== undefined) {
@@ -41,7 +41,7 @@ const convertService: ModuleConverter = (args, task) => {
   if (enabled !== undefined && (state === 'started' || state === 'stopped') && !task.isHandler) {
     if (enabled)
       task.scope.warnOfRareCase(
-        "a unit that is enabled only until the next boot ('enabled-runtime') gets enabled for good",
+        "a unit that is enabled only until the next boot ('enabled-runtime') gets enabled permanently",
       )
     const bootOverride = enabled !== (state === 'started') && { enabled }
     return [...first, { service: { name, ...(state === 'stopped' && { state }), ...bootOverride } }]
@@ -98,14 +98,14 @@ const convertCron: ModuleConverter = (args, task) => {
   )
   task.scope.warn(
     file === undefined
-      ? "the job has a file in /etc/cron.d instead of a line in the user's crontab: where Ansible has run, take that line out"
-      : "the file in /etc/cron.d has this job alone, without Ansible's comment: other jobs in it are removed",
+      ? "the job goes into /etc/cron.d, not the user's crontab: remove the crontab line on hosts where Ansible has run"
+      : "the file in /etc/cron.d will contain only this job: other jobs and Ansible's comment are removed",
   )
   if (state === 'absent') return { cron: { name, state } }
-  if (job === undefined) throw new UnsupportedError("there is no 'job'")
+  if (job === undefined) throw new UnsupportedError("the task has no 'job'")
   // Cron treats an unescaped '%' as a newline, whereas runbook passes it on literally.
   if (task.scope.mayMatch(job, /(?<!\\)%/))
-    throw new UnsupportedError("a '%' in the job, which ends the line there")
+    throw new UnsupportedError("the job has an unescaped '%', which cron treats as a newline")
   const schedule = special === undefined ? fields.join(' ') : `@${special}`
   const line = editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim())
   // In Ansible, a cron job such as `a; b` continues after `a` fails. runbook would stop the job there, so add `set +e`.
@@ -145,18 +145,20 @@ const convertMount: ModuleConverter = (args, task) => {
   if (state === 'absent') {
     task.scope.warn('the empty folder stays after the file system is unmounted')
     task.scope.warnOfRareCase(
-      'an entry with fewer than six fields is unmounted and removed too: Ansible overlooks it',
+      'an fstab entry with fewer than six fields is also unmounted and removed; Ansible ignores it',
     )
     return { mount: { path, state } }
   }
   if (state !== 'mounted' && state !== 'present') throw new UnsupportedError(`'state: ${state ?? ''}'`)
   if (source === undefined || type === undefined)
-    throw new UnsupportedError("there is no 'src' or no 'fstype'")
-  task.scope.warnOfRareCase('an equal entry in /etc/fstab gets single blanks between its fields')
+    throw new UnsupportedError("the task needs both 'src' and 'fstype'")
+  task.scope.warnOfRareCase(
+    'a matching entry in /etc/fstab is rewritten with single spaces between its fields',
+  )
   if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
   if ([source, path, options ?? ''].some(field => task.scope.mayMatch(field, /[\s\\&]/)))
     throw new UnsupportedError(
-      "a blank, '\\' or '&' in a field of /etc/fstab: write the line with its escapes",
+      "an /etc/fstab field contains a space, '\\' or '&': write the escaped line yourself",
     )
   // Swap entries in fstab all have the mount point 'none', so match them by their device too.
   const fields = [
@@ -190,7 +192,7 @@ update-alternatives --set "$1" "$2"`
     'now=$(update-alternatives --query "$1") && echo "$now" | grep -qxF -e "Value: $2" && echo "$now" | grep -qx "Status: manual"'
   task.scope.warn('an alternative that is installed already keeps its priority and its link')
   task.scope.warn(
-    'the choice becomes a manual one: Ansible leaves it automatic if it is the current one, whatever the new priority selects',
+    'the alternative is set in manual mode; if it is already selected, Ansible keeps auto mode, whatever the new priority',
   )
   return checkedCommand(
     task,
@@ -205,7 +207,7 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
   const isPersistent = args.flag('persistent') === true
   if (isPersistent)
     task.scope.warn(
-      'the boolean is set if its current value differs: Ansible looks at the value for the next boot',
+      'the SELinux boolean is set if its current value differs; Ansible compares the persistent value',
     )
   return checkedCommand(
     task,

@@ -39,7 +39,8 @@ export WHO ADDRESS=$1:$port; exec sh -c "$2"`,
 
 /** Remarks of the import that name a difference which this comparison can see. */
 const EXCUSES = /^despite 'run_once'|^the step runs once on/
-const EXCUSES_WITH_TAGS = /^its tag 'never'|^a tag of the include|whichever tags are chosen$/
+const EXCUSES_WITH_TAGS =
+  /^the task has the tag 'never'|^a tag of either the include|whichever tags you select$/
 
 type Outcome = { readonly failure: string } | { readonly marks: readonly string[] }
 
