@@ -74,7 +74,7 @@ export const additionsFact: Fact<readonly Addition[]> = {
 export const sharedAdditionsFact: Fact<'same' | 'other'> = {
   name: 'step.sharedAdditions',
   about:
-    "Whether the playbook args {playbook} has recorded that it wants those of args {items} that another playbook has added to the user args {name}: 'same' or 'other'.",
+    "Some SSH keys or groups (args {items}) of the user args {name} may have been added by another playbook. Whether the playbook args {playbook} is recorded as needing them too: 'same' or 'other'.",
   scope: 'host',
   quick: true,
   probe: args => buildCommand('look', args),
@@ -87,7 +87,7 @@ export const droppedAdditionsFact: Fact<
 > = {
   name: 'step.droppedAdditions',
   about:
-    'Which of args {items} the playbook args {playbook} has added to the user args {name}, which of those another playbook wants, and which this login needs: {recorded, shared, needed}.',
+    "Sorts the SSH keys and groups (args {items}) of the user args {name} into {recorded, shared, needed}: added by the playbook args {playbook}, also wanted by another playbook, and needed for runbook's own login.",
   scope: 'host',
   probe: args => ({ ...buildCommand('judge', args), needsLoginKeys: true }),
   parse({ code, stdout }) {

@@ -14,7 +14,7 @@ const FAIL_SCRIPT_NAME = 'runbook-step-assert'
  */
 export const assertKind: StepKind<AssertSpec> = {
   title: 'Check a condition',
-  does: 'Fails with a message unless a condition holds. The next step waits until it has held on all hosts.',
+  does: 'Fails with a message unless a condition is true. The next step starts only after the check has passed on all hosts.',
   care: 'Changes nothing.',
   draft({ that, message }, { host, slug, read }, keyPath) {
     const path = [...keyPath, 'that']

@@ -21,7 +21,7 @@ const KEYS_SCRIPT = embedScript('steps/kinds/authorizedKeys.sh')
 export const keysFact: Fact<'same' | 'other'> = {
   name: 'step.keys',
   about:
-    "Whether the lines args {keys} stand in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
+    "Whether the lines args {keys} are in ~/.ssh/authorized_keys of the user args {name}: 'same' or 'other'; null if there is no such user.",
   scope: 'host',
   probe: args =>
     scriptCommand(KEYS_SCRIPT, KEYS_SCRIPT_NAME, [
@@ -45,7 +45,7 @@ export function draftAuthorizedKeys(
       throw invalidValue(
         [...keyPath, i],
         'this line is not an SSH public key',
-        "one line, as in the file .pub: 'ssh-ed25519 AAAA… ann'",
+        "write one line, as in the .pub file: 'ssh-ed25519 AAAA… ann'",
       )
   const keys = trimmed.join('\n')
   return {

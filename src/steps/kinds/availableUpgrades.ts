@@ -46,7 +46,7 @@ function listFailedSources(stderr: string): readonly string[] {
 export const upgradesFact: Fact<AvailableUpgrades | { readonly error: string }> = {
   name: 'step.upgrades',
   about:
-    'Packages that can be upgraded without removing any, by what the package sources say now: {packages: [{name, from, to, security}], withheld?, skipped?, partial?, locked?, restarts?}, or {error} if a source fails that cannot be skipped. withheld: packages whose security fix is not offered. skipped: sources that could not be read. The own lists of the host stay as they are.',
+    "Packages that can be upgraded without removing any, according to the package sources now: {packages: [{name, from, to, security}], withheld?, skipped?, partial?, locked?, restarts?}, or {error} if a source fails that cannot be skipped. withheld: packages whose security fix is not offered. skipped: sources that could not be read. The host's own package lists are not changed.",
   scope: 'host',
   timeoutSeconds: LIST_UPGRADES_MINUTES * 60,
   probe: () => ({ argv: ['sh', '-c', LIST_UPGRADES_SCRIPT, LIST_UPGRADES_SCRIPT_NAME] }),

@@ -30,15 +30,15 @@ const MAX_OUTPUT_CHARS = 2_000
 /** Runs a read-only check command from the playbook. Its output is recorded only if the check expects one. */
 export const commandFact: Fact = {
   name: 'step.command',
-  subject: (_, host) => `the check's command on ${host}`,
+  subject: (_, host) => `the check command on ${host}`,
   about:
-    "How the playbook's own read-only command ends, args {argv, env?, output?}: {exit}, and {exit, output} if an output is expected.",
+    'The exit code of a read-only command from the playbook, args {argv, env?, output?}: {exit}, and {exit, output} if an output is expected.',
   scope: 'cluster',
   showsOutput: true,
   probe(args) {
     const argv = getProperty(args, 'argv')
     const env = getProperty(args, 'env')
-    if (!Array.isArray(argv)) throw new Error('a look needs the argument argv')
+    if (!Array.isArray(argv)) throw new Error('internal error: a check command has no argv')
     return {
       argv: argv as readonly string[],
       ...(isObject(env) && { env: env as unknown as { readonly [name: string]: Value } }),
@@ -63,8 +63,8 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
     name => !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name) || name.startsWith('rb_'),
   )
   if (invalidName !== undefined) {
-    const help = "letters, digits and _, and not beginning with 'rb_'"
-    const message = `'${invalidName}' cannot be a variable of the environment`
+    const help = "use letters, digits and _, and do not begin with 'rb_'"
+    const message = `'${invalidName}' is not a valid environment variable name`
     throw invalidValue([...keyPath, 'env', invalidName], message, help)
   }
   const user = spec.user === undefined ? undefined : readAccountName(read, spec.user, [...keyPath, 'user'])
@@ -96,7 +96,7 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
   const { timeoutSeconds } = spec
   const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
   if (undo && JSON.stringify(undo).includes(READ_OUTPUT_SCRIPT_NAME)) {
-    const message = "a rollback is a run of its own, so 'undo' and its 'env' cannot use a registered output"
+    const message = "a rollback is a separate run, so 'undo' and its 'env' cannot use a registered output"
     throw invalidValue([...keyPath, 'undo'], message, "keep the value in a file, and let 'undo' read that")
   }
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
@@ -166,8 +166,8 @@ export function buildCommandCheck(
 
 export const commandKind: StepKind<CommandSpec> = {
   title: 'Run a command',
-  does: 'Runs a command on the host. A script stops at its first error, also inside a pipe, unless it says `set +e`. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
-  care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible. One that visibly restarts what a product lives on (`systemctl restart docker`) goes one member at a time.',
+  does: 'Runs a command on the host. A script stops at its first error, also inside a pipe, unless it has `set +e`. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
+  care: 'Set `risk:` if the command interrupts a service or is irreversible, and `undo:` to the command that reverts it. Without either key, a command that obviously deletes data (`rm /srv/data`, `userdel`, `mkfs`) counts as irreversible. A command that obviously restarts a service that a cluster depends on (`systemctl restart docker`) runs on one cluster member at a time.',
   facts: [commandFact],
   draft: draftCommandStep,
   touches: inferSideEffectsOfCommands,

@@ -90,7 +90,7 @@ const simulateRead: InstantSimulator = (line, host, simulation) => {
   if (script?.name !== READ_FILE_SCRIPT_NAME) return undefined
   const [verb, path = '', from, length] = script.args
   const files = simulation.hosts[host]?.files ?? {}
-  if (files[`${path}/`]) return exit(1, '', 'it is a folder, and a file is expected\n')
+  if (files[`${path}/`]) return exit(1, '', 'it is a folder, but must be a file\n')
   if (!files[path] && verb === 'size') return exit(1, '', 'No such file or directory\n')
   const content = Buffer.from(files[path]?.content ?? '')
   const range = content.subarray(Number(from), Number(from) + Number(length))
@@ -114,7 +114,7 @@ const simulatePlace: InstantSimulator = (line, host, simulation) => {
 export const copyKind: StepKind<CopyFileSpec> = {
   title: 'Copy a file from another host',
   does: 'Streams a file of any size from the host `from` through the controller, compares the sha256 checksums on both hosts, and then renames it to `path`. It runs on every apply, but sends nothing if `path` has that content already. An interrupted copy continues where it stopped. If the step has several hosts, it leaves the source file itself alone.',
-  care: 'The disk needs room for the new file beside the old one, which no rollback brings back. Of a file that grows, the copy has what was there at its start. The source host serves one copy at a time. A copy that is given up leaves `.runbook-copy-…` beside `path`.',
+  care: 'The disk needs room for both the old and the new file. A rollback does not restore the old file. If the source grows during the copy, the new data is not copied. The source host serves one copy at a time. An abandoned copy leaves `.runbook-copy-…` beside `path`.',
   draft: draftCopyStep,
   touches: ({ touches }) => touches,
   simulate: simulatePlace,
@@ -123,7 +123,7 @@ export const copyKind: StepKind<CopyFileSpec> = {
 export const fetchKind: StepKind<FetchSpec> = {
   title: 'Fetch a file to the controller',
   does: `Streams a file of any size to \`${DOWNLOADS_DIR}/HOST/SOURCE\` in the working directory, and verifies its sha256 checksum before replacing an earlier download. It runs on every apply.`,
-  care: 'Changes nothing on the host. Only you can read the file. It stays on the machine that runs runbook, which may be a CI runner or a worker of team mode. Symbolic links in the download folder are refused. An interrupted download begins anew.',
+  care: 'Changes nothing on the host. Only you can read the file. It stays on the machine that runs runbook, which may be a CI runner or a worker of team mode. Symbolic links in the download folder are refused. An interrupted download starts again from the beginning.',
   draft: draftFetchStep,
   touches: () => ({}),
   simulate: simulateRead,

@@ -61,7 +61,7 @@ function validateSchedule(schedule: string, keyPath: KeyPath): void {
     throw invalidValue(
       keyPath,
       `'${schedule}' is not a cron schedule`,
-      "minute, hour, day, month and weekday, as in '30 3 * * *', or '@daily'",
+      "write minute, hour, day, month and weekday, as in '30 3 * * *', or '@daily'",
     )
   for (const [i, field] of SCHEDULE_FIELDS.entries()) {
     const { name, min, max, names } = field
@@ -70,8 +70,8 @@ function validateSchedule(schedule: string, keyPath: KeyPath): void {
     const orNames = names === undefined ? '' : ` or ${names.join(', ')}`
     throw invalidValue(
       keyPath,
-      `the ${name} is '${text}', and may be ${min}-${max}${orNames}`,
-      "or '*', a list as '1,5', a range upwards as '1-5', and steps as '*/5' or '1-10/5'",
+      `the ${name} is '${text}', but must be ${min}-${max}${orNames}`,
+      "you can also use '*', a list ('1,5'), an ascending range ('1-5') or a step ('*/5', '1-10/5')",
     )
   }
 }
@@ -96,7 +96,7 @@ function withStopIfNeeded(command: string, read: HostContext['read'], keyPath: K
     read.report(createUncheckedPipesError(problem, keyPath)),
   )
   if (Buffer.byteLength(escapePercent(strict)) <= MAX_COMMAND_BYTES) return strict
-  const message = `the checks that stop this job at its first error do not fit into its line: cron reads at most ${MAX_COMMAND_BYTES} bytes`
+  const message = `the job is too long once runbook adds its error checks: cron reads at most ${MAX_COMMAND_BYTES} bytes`
   const help = "put the job into a script that checks for errors, or begin it with 'set +e;'"
   read.report(new StepError('RB0966', keyPath, message, help))
   return command
@@ -107,8 +107,8 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
   if (!/^[A-Za-z0-9_-]+$/.test(name))
     throw invalidValue(
       [...keyPath, 'name'],
-      `cron does not read a file called '${name}'`,
-      'letters, digits, - and _',
+      `cron would ignore a file named '${name}'`,
+      'use only letters, digits, - and _',
     )
   const path = `/etc/cron.d/${name}`
   if (spec.state === 'absent') return { ...draftFileRemoval([path], host), ...QUICK_STEP_TIMING }
@@ -136,7 +136,7 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
     throw invalidValue(
       [...keyPath, 'command'],
       `the command has ${Buffer.byteLength(escaped)} bytes, and cron reads at most ${MAX_COMMAND_BYTES}`,
-      'put it into a script',
+      'put the command into a script',
     )
   return { ...draftWorldReadableFile(path, `${schedule} ${user} ${escaped}\n`, host), ...QUICK_STEP_TIMING }
 }
@@ -156,7 +156,8 @@ else echo stopped; fi`
 
 const daemonFact: Fact<string> = {
   name: 'step.cron',
-  about: "Whether cron runs on the host: 'running', 'stopped' or 'missing'. Used only for findings.",
+  about:
+    "Whether cron runs on the host: 'running', 'stopped' or 'missing'. Used only for warnings and errors.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(DAEMON_SCRIPT, DAEMON_SCRIPT_NAME, []),
@@ -172,14 +173,14 @@ function checkCronRuns(
   if (spec.state === 'absent' || state === 'running') return []
   if (listPendingSteps().some(({ goal }) => goal.some(namesCron))) return []
   const message = `cron is ${state === 'missing' ? 'not installed' : 'not running'}, so the job will never run`
-  const help = 'add steps for its package and its service: cron on Debian, cronie and crond on Red Hat'
+  const help = 'add steps that install and start it: cron on Debian, cronie and crond on Red Hat'
   return [{ code: 'RB1273', message, help }]
 }
 
 export const cronKind: StepKind<CronSpec> = {
   title: 'Run a command on a schedule with cron',
   does: 'Writes a cron job to its own file, /etc/cron.d/NAME, which cron picks up within a minute. The job stops at its first error, unless it begins with `set +e;`. A percent sign in the command needs no escaping: both `%` and `\\%` reach the shell as `%`.',
-  care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
+  care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so call programs by their full path.',
   facts: [daemonFact],
   draft: draftCronStep,
   forecast: checkCronRuns,

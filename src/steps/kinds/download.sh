@@ -5,7 +5,7 @@ mkdir -p -- "${part%/*}/" && rm -f -- "$part" || exit
 if command -v curl >/dev/null; then
   curl -fsSL --proto-redir =http,https --connect-timeout 30 --speed-time 60 --speed-limit 1 --retry 3 -o "$part" --url "$url"
 elif command -v wget >/dev/null; then wget -q -T 60 -O "$part" "$url"
-else echo 'neither curl nor wget is on this host' >&2; exit 3; fi
+else echo 'neither curl nor wget is installed on this host' >&2; exit 3; fi
 code=$?
 sum=$(sha256sum <"$part")
 if [ $code != 0 ]; then

@@ -32,7 +32,11 @@ export function buildFetchOp(url: string, tempPath: string, sha256: string, mode
 export function readSha256({ read }: HostContext, text: string | undefined, keyPath: KeyPath): string {
   const sha256 = text === undefined ? '' : read.text(text, keyPath).toLowerCase()
   if (text === undefined || /^[0-9a-f]{64}$/.test(sha256)) return sha256
-  throw invalidValue(keyPath, `'${sha256}' is not a sha256 digest`, '64 hex digits, as sha256sum prints them')
+  throw invalidValue(
+    keyPath,
+    `'${sha256}' is not a sha256 digest`,
+    'write 64 hex digits, as sha256sum prints them',
+  )
 }
 
 function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: KeyPath): StepDraft {
@@ -41,8 +45,8 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
   if (!/^https?:\/\/[^\s/]+(\/\S*)?$/.test(url))
     throw invalidValue(
       [...keyPath, 'url'],
-      `'${hideUrlPasswords(url)}' is no address`,
-      'it begins with https:// or http://',
+      `'${hideUrlPasswords(url)}' is not a valid URL`,
+      'start the URL with https:// or http://',
     )
   const sha256 = readSha256(context, spec.sha256, [...keyPath, 'sha256'])
   const validatePath = spec.extract === undefined ? validateFilePath : validateAbsolutePath
@@ -97,7 +101,7 @@ const simulateDownload: InstantSimulator = (line, host, simulation) => {
 export const downloadKind: StepKind<DownloadSpec> = {
   title: 'Download a file, optionally extracting it from an archive',
   does: 'Downloads a file on the host with curl or wget, and verifies its sha256 checksum before replacing the old file. With `extract`, the download is an archive, and a file or folder from it is installed.',
-  care: 'Without `sha256`, the file is downloaded again only if the URL changes. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
+  care: 'Without `sha256`, the file is downloaded again only if the URL changes. An extracted folder is merged into the existing folder. Changed files are replaced, and files that came only from an earlier archive are removed. The host needs tar, and xz, zstd or unzip for those formats.',
   facts: [unpackedFact, downloadSourceFact],
   draft: draftDownloadStep,
   forecast: listFileWriteWarnings,

@@ -41,7 +41,7 @@ const REPLACE_SCRIPT_NAME = 'runbook-step-replace-text'
 export const lineFact: Fact<'same' | 'other'> = {
   name: 'step.line',
   about:
-    "Whether an edit would leave a file as it is, args {path, text or with, state?, create?, name?, section?, match?, after?, before?, at?, occurrence?, begin?, end?}: 'same' or 'other'; null if there is no file.",
+    "Whether an edit would leave a file unchanged, args {path, text or with, state?, create?, name?, section?, match?, after?, before?, at?, occurrence?, begin?, end?}: 'same' or 'other'; null if there is no file.",
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', ...selectEditScript(args), 'look', ...buildEditArguments(args)],
@@ -54,7 +54,7 @@ export const lineFact: Fact<'same' | 'other'> = {
 export const editedFact: Fact<{ readonly mode: string; readonly text: string }> = {
   name: 'step.edited',
   about:
-    'What a file would be after an edit, args as of step.line: {mode, text}, up to 64 KiB. Used only to show what will change.',
+    'The content that a file would have after an edit, with the same args as step.line: {mode, text}, up to 64 KiB. Used only to show what will change.',
   scope: 'host',
   volatile: true,
   probe: args => ({ argv: ['sh', '-c', ...selectEditScript(args), 'show', ...buildEditArguments(args)] }),

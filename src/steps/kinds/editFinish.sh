@@ -31,7 +31,7 @@ try0 | try10 | set0 | set10)
   [ -z "$owner$group" ] || chown -- "$owner${group:+:$group}" "$part" || exit 1
   [ -z "$mode" ] || chmod -- "$mode" "$part" || exit 1
   if [ "$how" = try ]; then
-    "$@" || { echo "$path stays as it was: $1 refuses the new text" >&2; exit 1; }
+    "$@" || { echo "$path was not changed: $1 rejected the new content" >&2; exit 1; }
     exit 0
   fi
   begin_note "$note" && { [ "$file" != "$path" ] || cp -a -- "$real" "$note/before"; } && echo "$sum" >"$note/after" && end_note || exit 3

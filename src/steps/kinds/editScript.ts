@@ -24,7 +24,7 @@ export const EDIT_LINES_SCRIPT = embedScript('steps/kinds/editLines.sh')
 export const EDIT_DEFERRED_LINE_SCRIPT = `text=$(printf %s "\${runbook_line:-}") n=0
 if [ -z "$text" ] || [ "$(printf %s "$text" | wc -l)" != 0 ]; then
   if [ "$1" = look ]; then echo other; exit; fi
-  echo "the value for $2 is empty or has several lines, and one line is wanted" >&2; exit 1
+  echo "the value for $2 must be exactly one non-empty line" >&2; exit 1
 fi
 for word do shift; n=$((n + 1)); [ $n != 10 ] || word=$text; set -- "$@" "$word"; done
 ${EDIT_LINES_SCRIPT}`
@@ -35,6 +35,6 @@ export const RESTORE_FILE_SCRIPT = `real=$(readlink -f -- "$1") || exit
 if [ -e "$note/after" ] && [ "$(sha256sum <"$real")" = "$(cat "$note/after")" ]; then
   if [ -e "$note/before" ]; then cp -a -- "$note/before" "$2" && mv -f -- "$2" "$real"; else rm -f -- "$real"; fi || exit
 elif [ -e "$note/after" ] && [ -e "$real" ] && ! cmp -s -- "$note/before" "$real"; then
-  echo "$1 was changed after this step, and stays as it is; the file from before the step is $note/before" >&2
+  echo "$1 was changed after this step, so it was not restored; the version from before the step is in $note/before" >&2
   exit 1
 fi`

@@ -16,9 +16,9 @@ elif ! said=$(LC_ALL=C stat -L -c %F -- "$path" 2>&1); then
   if [ "$state" = absent ]; then [ "$how" != look ] || echo same; exit 0; fi
   if [ "$create" = no ]; then
     if [ "$how" = look ]; then echo none; exit 0; fi
-    echo "there is no $path; 'create: true' makes one" >&2
+    echo "$path does not exist; set 'create: true' to create it" >&2
     exit 1
   fi
   file=/dev/null
-elif [ ! -f "$path" ]; then echo "$path is no file" >&2; exit 3
+elif [ ! -f "$path" ]; then echo "$path is not a regular file" >&2; exit 3
 fi

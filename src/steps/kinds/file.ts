@@ -30,15 +30,15 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
   if (spec.state !== 'file' && (spec.content !== undefined || spec.source !== undefined))
     throw invalidKeys(
       [...keyPath, 'state'],
-      `a path that is '${spec.state}' has no content`,
+      `'state: ${spec.state}' cannot have content`,
       "delete 'content' and 'source', or the 'state'",
     )
   if (spec.validate !== undefined && (spec.state !== 'file' || spec.source?.bytes !== undefined))
     throw invalidKeys(
       [...keyPath, 'validate'],
       spec.state === 'file'
-        ? 'a file that is large or no text is checked by its digest alone'
-        : `a path that is '${spec.state}' has no text to test`,
+        ? "'validate' cannot be used on a large or binary file"
+        : `'state: ${spec.state}' has no content to validate`,
       "delete 'validate'",
     )
   if (spec.state === 'link') return draftLinkStep(spec, context, keyPath)
@@ -77,7 +77,7 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
   if ((spec.content === undefined) === (spec.source === undefined))
     throw invalidKeys(
       keyPath,
-      "a file has either 'content' or 'source'",
+      "a file needs exactly one of 'content' and 'source'",
       "write its text under 'content', or name a file beside the playbook under 'source'",
     )
   if (spec.source?.bytes !== undefined)
@@ -97,13 +97,13 @@ function draftExtractStep(
   if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
     throw invalidKeys(
       [...keyPath, 'extract'],
-      "'extract' goes with an archive under 'source'",
-      'a tar or zip beside the playbook; one from the web is a `download`',
+      "'extract' needs an archive under 'source'",
+      'name a tar or zip file beside the playbook; for a URL, use a `download` step',
     )
   const target = readFileTarget(spec, '0644', context, keyPath)
   const archive = { ...spec, path: target.path }
   const send = draftUploadStep(source, source.bytes, archive, context, keyPath).run.find(op => 'send' in op)
-  if (send === undefined) throw new Error(`${source.file} is not sent`)
+  if (send === undefined) throw new Error(`internal error: ${source.file} has no upload command`)
   const mode = spec.mode === undefined ? '' : target.mode
   const upload = { tempPath: send.to, sha256: source.sha256, member }
   const { goal, op } = draftExtraction(target, mode, upload, context.host)
@@ -128,8 +128,8 @@ function resolveSourceFile(
   if (source === undefined)
     throw invalidKeys(
       sourcePath,
-      `file '${name}' is not there`,
-      'paths are relative to the playbook; a computed value stands for a name, and not for a folder with one',
+      `file '${name}' does not exist`,
+      "paths are relative to the playbook; an expression can supply one name in the path, but no '/'",
     )
   return { ...spec, source }
 }
@@ -164,7 +164,7 @@ export function draftWriteStep(
 export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
   does: 'Writes a file on the host and sets its mode, owner and group. The content is given inline, or comes from a local file, folder or archive (`extract`). `state: link` creates a symbolic link instead, and `state: absent` deletes the path.',
-  care: 'An existing file is replaced atomically. It keeps its owner and mode unless the step names them, but a secret in its text closes it to other users (RB1271).',
+  care: 'An existing file is replaced atomically. It keeps its owner and mode unless the step sets them. If the content has a secret, other users lose access to the file (RB1271).',
   facts: [linkFact, extraFilesFact, mountedFact],
   draft: draftFileStep,
   forecast: listFileWriteWarnings,

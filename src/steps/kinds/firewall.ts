@@ -61,12 +61,16 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
   const { backend, enable } = spec
   const zone = read.text(spec.zone ?? '', [...keyPath, 'zone'])
   if (!/^(\w[\w/-]*)?$/.test(zone))
-    throw invalidValue([...keyPath, 'zone'], `'${zone}' is not the name of a zone`)
+    throw invalidValue([...keyPath, 'zone'], `'${zone}' is not a valid firewalld zone name`)
   const ranges = read
     .list(spec.ports.map(String), [...keyPath, 'ports'])
     .map(text => parsePortRange(text, [...keyPath, 'ports']))
   if (ranges.length === 0)
-    throw invalidKeys([...keyPath, 'ports'], 'no port is named', "add one, or a 'when' that skips the step")
+    throw invalidKeys(
+      [...keyPath, 'ports'],
+      'the step lists no ports',
+      "add a port, or a 'when' that skips the step",
+    )
   const from =
     spec.from === undefined
       ? undefined
@@ -122,8 +126,8 @@ function requireSafeEnable(
   if (spec.zone !== undefined)
     throw invalidKeys(
       keyPath,
-      "'enable' does not go with 'zone'",
-      'switch the firewall on in a later step of its own',
+      "'enable' cannot be combined with 'zone'",
+      'enable the firewall in a separate, later step',
     )
   if (!ranges.some(({ first, last, protocol }) => protocol === 'tcp' && first <= sshPort && sshPort <= last))
     throw new StepError(
@@ -193,7 +197,7 @@ const simulateFirewall: InstantSimulator = (line, host, simulation) => {
 
 export const firewallKind: StepKind<FirewallSpec> = {
   title: 'Open ports in the firewall',
-  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. A port that a rate limit opens, such as ufw's `limit`, keeps that rule. ufw's `deny` or `reject` for the very same port is replaced. `runbook rollback` puts back the rules that this step changed, and no others.",
+  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. An existing rate limit for the port, such as ufw's `limit`, is kept. A ufw `deny` or `reject` rule for exactly that port is replaced. `runbook rollback` puts back the rules that this step changed, and no others.",
   care: 'On a host without a firewall the step has nothing to do (RB0923), and is refused if it has `from` (RB1602). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules (RB1603). With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
   facts: [firewallFact, remainingRulesFact],
   draft: draftFirewallStep,

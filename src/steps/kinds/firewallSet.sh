@@ -3,7 +3,7 @@ backend=$1 from=$2 change=$3 enable=$4 record=$5 wanted=$1
 . ./undoRecord.sh
 . ./firewallDetect.sh
 . ./firewallSsh.sh
-if [ "$backend" = none ]; then echo "${wanted:-ufw or firewalld} is not on this host: install it in an earlier step" >&2; exit 1; fi
+if [ "$backend" = none ]; then echo "${wanted:-ufw or firewalld} is not installed on this host: install it in an earlier step" >&2; exit 1; fi
 undoable=''
 shift 5
 for port; do

@@ -33,7 +33,7 @@ const BRANCH_SCRIPT_NAME = 'runbook-step-git-branch'
 export const branchFact: Fact<{ readonly commit: string; readonly lacksGit?: true }> = {
   name: 'step.branch',
   about:
-    'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if the host cannot ask yet.',
+    'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if git is not installed yet.',
   scope: 'host',
   probe: createScriptProbe(BRANCH_SCRIPT, BRANCH_SCRIPT_NAME, ['url', 'branch', 'path', 'owner']),
   parse({ code, stdout }) {
@@ -65,7 +65,7 @@ function draftGitStep(spec: GitSpec, context: HostContext, keyPath: KeyPath): St
     throw invalidValue(
       [...keyPath, 'url'],
       "'url' is not a git repository URL, or contains a password",
-      'as in https://example.org/app.git; passwords belong into the credentials of the host',
+      "as in https://example.org/app.git; store passwords in the host's git credentials",
     )
   const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...keyPath, 'owner'])
   const [version, branch] = (['version', 'branch'] as const).map(key =>
@@ -74,8 +74,8 @@ function draftGitStep(spec: GitSpec, context: HostContext, keyPath: KeyPath): St
   if ((version === undefined) === (branch === undefined))
     throw invalidKeys(
       keyPath,
-      "a checkout has either 'version' or 'branch'",
-      'version: a tag or a commit; branch: its newest commit',
+      "a checkout needs exactly one of 'version' and 'branch'",
+      "use 'version' for a tag or commit, or 'branch' for a branch's newest commit",
     )
   const revision =
     branch === undefined
@@ -117,9 +117,13 @@ function resolveBranchToCommit(
   const answer = lookUpAnswer(branchQuery, facts)
   const mustFollowBranchUnpinned = answer?.lacksGit || (!answer && isPreviewWithoutHost(read))
   if (mustFollowBranchUnpinned) return REMOTE_BRANCH + branch
-  if (!answer) throw new UndecidedError(`${host} has to ask the repository where '${branch}' is`, branchQuery)
+  if (!answer)
+    throw new UndecidedError(
+      `${host} must query the repository for the newest commit of '${branch}'`,
+      branchQuery,
+    )
   if (answer.commit !== '') return answer.commit
-  const useVersionKeyForTags = 'a tag is a version'
+  const useVersionKeyForTags = "for a tag, use 'version' instead of 'branch'"
   throw invalidValue([...keyPath, 'branch'], `the repository has no branch '${branch}'`, useVersionKeyForTags)
 }
 

@@ -1,6 +1,6 @@
 # Checks out a git commit or tag, and fails rather than discard local changes.
 path=$1 url=$2 version=$3 new=$4
-command -v git >/dev/null || { echo 'git is not on this host' >&2; exit 3; }
+command -v git >/dev/null || { echo 'git is not installed on this host' >&2; exit 3; }
 export GIT_TERMINAL_PROMPT=0
 if [ ! -e "$path" ]; then
   mkdir -p -- "$path" || exit
@@ -8,11 +8,11 @@ if [ ! -e "$path" ]; then
 fi
 . ./gitOwner.sh
 if [ ! -d "$path/.git" ]; then
-  if [ -n "$(ls -A "$path")" ]; then echo "$path has other files in it, and stays" >&2; exit 1; fi
+  if [ -n "$(ls -A "$path")" ]; then echo "$path has other files and is not a git checkout, so it was not changed" >&2; exit 1; fi
   as git -C "$path" init -q || exit
 fi
 if [ -n "$(as git -C "$path" status --porcelain --untracked-files=no)" ]; then
-  echo "$path has changes that are in no commit, and stays as it is" >&2
+  echo "$path has uncommitted changes, so it was not changed" >&2
   exit 1
 fi
 as git -C "$path" config remote.origin.url "$url" &&

@@ -95,7 +95,7 @@ const simulateGroups: InstantSimulator = (line, host, simulation) => {
 export const groupKind: StepKind<GroupSpec> = {
   title: 'Create or remove a Unix group',
   does: 'Creates, changes or removes a Unix group with groupadd, groupmod and groupdel. To add members, list the group under `groups` in a `user` step.',
-  care: "Files keep the old number when a group gets another id. A group that is some user's own cannot be removed.",
+  care: "When a group's gid changes, existing files keep the old gid. A user's primary group cannot be removed.",
   facts: [groupFact],
   draft: draftGroupStep,
   touches: draft => ({ names: listCheckedValues(draft, 'name'), paths: ['/etc/group', '/etc/gshadow'] }),

@@ -4,7 +4,7 @@
 state=$1 seconds=$5
 shift
 . ./haproxyServers.sh
-[ -n "$servers" ] || { echo "the balancer has no server $name ($address) in $backend" >&2; exit 1; }
+[ -n "$servers" ] || { echo "the load balancer has no server $name ($address) in $backend" >&2; exit 1; }
 # shellcheck disable=SC2046 # each name is a word of its own
 set -- $(printf '%s\n' "$servers" | cut -d' ' -f1)
 for server do
@@ -18,7 +18,7 @@ for server do
     open=$(say 'show stat -1 4 -1' | awk -F, -v p="$backend" -v s="$server" '$1 == p && $2 == s { print $5 }')
     [ "$open" != 0 ] || break
     if [ "$tries" -ge "$seconds" ]; then
-      echo "warning[RB1256] $backend/$server still had open sessions (${open:-number unknown}) after $seconds s, and the run went on; 'drainSeconds' gives them longer" >&2
+      echo "warning[RB1256] $backend/$server still had open sessions (${open:-number unknown}) after $seconds s, and the run continued; raise 'drainSeconds' to wait longer" >&2
       break
     fi
     tries=$((tries + 1))

@@ -40,7 +40,7 @@ function draftHttpStep(spec: HttpSpec, { read, playbookName }: HostContext, keyP
     throw invalidKeys(
       [...keyPath, 'insecure'],
       'the controller always verifies certificates',
-      'name the file of your authority in NODE_EXTRA_CA_CERTS',
+      'set NODE_EXTRA_CA_CERTS to your CA certificate file',
     )
   const request = readRequest(spec, read, keyPath)
   const isRepeatable = spec.repeatable ?? IDEMPOTENT_METHODS.includes(method)
@@ -114,7 +114,7 @@ const simulateRequest: InstantSimulator = line => {
 export const httpKind: StepKind<HttpSpec> = {
   title: 'Send an HTTP request',
   does: 'Sends a request in every run, from each host with curl or from the controller, and checks the status of the answer. It follows no redirect. Plans, rehearsals and sandboxes send nothing.',
-  care: 'A rollback cannot undo it. A POST or PATCH that was sent is sent again only after a person has decided so, or with `repeatable: true`.',
+  care: 'A rollback cannot undo a request. A POST or PATCH that was already sent is repeated only if an operator confirms it, or if the step has `repeatable: true`.',
   draft: draftHttpStep,
   touches: ({ touches }) => touches,
   simulate: simulateRequest,

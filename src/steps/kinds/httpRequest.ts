@@ -38,7 +38,7 @@ function readUrl({ url, from }: HttpSpec, read: ValueReader, path: KeyPath): Val
     if (from === 'controller' && !ENDED_ORIGIN.test(sample) && mayComeFromHost(source, part, read))
       throw invalidValue(
         path,
-        `'${piece.expression}' comes from a host, so it cannot choose the server to which the controller sends a request`,
+        `'${piece.expression}' comes from a host, so it must not select the server for a request from the controller`,
         "write the server in the playbook, and put the value after a '/', as in https://example.com/${{ facts.id }}",
       )
     const standIn = sample === '' ? 'https://server' : '1'
@@ -58,7 +58,11 @@ function readHeaders(spec: HttpSpec, read: ValueReader, keyPath: KeyPath): HttpR
   const written = readValueMap(read, spec.headers ?? {}, [...keyPath, 'headers'])
   const invalidName = Object.keys(written).find(name => !HEADER_NAME.test(name))
   if (invalidName !== undefined)
-    throw invalidValue([...keyPath, 'headers'], `'${invalidName}' is no name of a header`, 'as in X-Api-Key')
+    throw invalidValue(
+      [...keyPath, 'headers'],
+      `'${invalidName}' is not a valid header name`,
+      'as in X-Api-Key',
+    )
   const implied: [string, Value][] = []
   if (spec.json !== undefined) implied.push(['Content-Type', 'application/json'])
   if (spec.body !== undefined) implied.push(['Content-Type', 'text/plain; charset=utf-8'])
@@ -77,9 +81,13 @@ function readHeaders(spec: HttpSpec, read: ValueReader, keyPath: KeyPath): HttpR
 function readBody({ json, body, method }: HttpSpec, read: ValueReader, keyPath: KeyPath): Value | undefined {
   if (json === undefined && body === undefined) return undefined
   if (json !== undefined && body !== undefined)
-    throw invalidKeys(keyPath, "a request has either 'json' or 'body'", 'delete one of them')
+    throw invalidKeys(keyPath, "a request cannot have both 'json' and 'body'", 'delete one of them')
   if (method === 'GET' || method === 'HEAD')
-    throw invalidKeys([...keyPath, 'method'], `a ${method} request has no body`, "write 'method: POST'")
+    throw invalidKeys(
+      [...keyPath, 'method'],
+      `a ${method} request cannot have a body`,
+      "write 'method: POST'",
+    )
   if (body !== undefined) return read.value(body, [...keyPath, 'body'])
   const parts = listJsonParts(json ?? null, [...keyPath, 'json'], read)
   return parts.every(part => typeof part === 'string') ? parts.join('') : { join: mergeTexts(parts) }

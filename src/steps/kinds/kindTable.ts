@@ -91,7 +91,7 @@ export function draftStep(spec: ActionSpec, context: HostContext, keyPath: KeyPa
 function requireStartTimeToTheSecond({ goal }: StepDraft, keyPath: KeyPath): void {
   if (listStartTimeFormats(JSON.stringify(goal)).every(format => format.includes('ss'))) return
   const message =
-    'the plan cannot tell whether this step deletes something, because an earlier run may have had the same start time'
+    'the plan cannot tell whether this step deletes something, because an earlier run may have put the same timestamp in the path'
   throw invalidValue(keyPath, message, "add %S to the format, or delete with a 'command'")
 }
 
@@ -119,7 +119,7 @@ export const playbookStepFacts: readonly Fact[] = [
 
 export const playbookStepKindDocs: readonly KindDoc[] = [
   ...Object.entries(STEP_KINDS).map(([name, { title, does, care }]): KindDoc => {
-    const when = 'The playbook has such an entry under `steps:`.'
+    const when = 'The playbook has a step of this kind under `steps:`.'
     return { kind: `step.${name as ActionKind}`, title, when, does, care }
   }),
   {
@@ -134,27 +134,27 @@ export const playbookStepKindDocs: readonly KindDoc[] = [
     title: 'Take a host out of a load balancer, or put it back',
     when: 'A group has `drain`, and one of its steps runs on the host.',
     does: "Takes a host out of the load balancer while a group of steps changes it, and puts it back afterwards. With HAProxy, the host is drained and must then pass the health check. Other load balancers use the playbook's `out` command.",
-    care: 'A host that failed stays out until `resume` has done the rest, and so does one that somebody had taken out before.',
+    care: 'A host whose steps failed stays out of the load balancer until `resume` finishes them. A host that was out before the run stays out.',
   },
   {
     kind: 'steps.services',
     title: "Wait for the swarm's services after a node was down",
     when: 'A step reboots a swarm node, or may restart its engine.',
-    does: "Waits until the node is back and every service has all its tasks, and starts those of the playbook's stacks that the swarm has given up. Waits until the node's routing mesh listens again. Then removes the constraints that moved tasks off the node, or held them at their volumes.",
-    care: 'Restarts no task. The constraints of an interrupted run stay until `resume` or `apply`, and `status` names them.',
+    does: "Waits until the node is back and every service has all its tasks, and starts any task of the playbook's stacks that the swarm no longer retries. Waits until the node's routing mesh listens again. Then removes the temporary placement constraints that moved tasks off the node or pinned them to their volumes.",
+    care: 'Restarts no task. If the run is interrupted, its placement constraints stay until the next `resume` or `apply`, and `status` lists them.',
   },
   {
     kind: 'steps.revoke',
-    title: "Remove a user's SSH keys and groups that the playbook has dropped",
-    when: 'A `user` step of this playbook has added a key or a group, and no step has it any more.',
-    does: "Removes the key from authorized_keys, or the user from the group. It leaves what the user had before, what another playbook wants, and the key or the group that this login needs (RB1601). The host's record is in `/var/lib/runbook/added`.",
-    care: 'Open sessions keep their access. Playbooks are told apart by their `name`. Nothing is removed in a run with `--only`, from a host that the playbook no longer uses, or once the playbook has no `steps` at all. Nor is anything removed from a host on which a `when` that asks `facts` skips a `user` step.',
+    title: 'Remove SSH keys and groups that the playbook no longer lists',
+    when: 'A `user` step of this playbook once added an SSH key or a group that no step lists any more.',
+    does: 'Removes the key from authorized_keys, or the user from the group. A key or group is kept if the user had it before, if another playbook lists it, or if runbook needs it to log in (RB1601). The host records the added keys and groups in `/var/lib/runbook/added`.',
+    care: 'Open sessions keep their access. Playbooks are told apart by their `name`. Nothing is removed in a run with `--only`, from a host that the playbook no longer uses, or once the playbook has no `steps` at all. Nor is anything removed from a host where a `user` step is skipped by a `when` that reads `facts`.',
   },
   {
     kind: 'steps.forget',
-    title: 'Hand over or discard the pending `onChange` action of a renamed or deleted step',
+    title: 'Transfer or discard the pending `onChange` action of a renamed or deleted step',
     when: 'A step with `onChange` was renamed or deleted while it was still pending.',
-    does: 'Marks the step that now follows the same change as pending, in place of the old one. If there is no such step, and the playbook accepts RB0918, the action is discarded.',
+    does: 'Transfers the pending action to the step that the same change now triggers. If there is no such step, and the playbook accepts RB0918, the action is discarded.',
     care: 'A discarded action is not run. Restart the service yourself if it must pick up the change.',
   },
 ]

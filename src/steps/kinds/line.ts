@@ -19,7 +19,7 @@ function draftLineStep(spec: LineSpec, context: HostContext, keyPath: KeyPath): 
     throw invalidKeys(
       keyPath,
       "the step has no 'line'",
-      "add 'line'; only 'state: absent' with 'match' needs none",
+      "add 'line'; it is optional only with 'state: absent' and 'match'",
     )
   if (spec.line !== undefined && text.trim() === '')
     throw invalidValue([...keyPath, 'line'], "'line' must not be empty")
@@ -27,16 +27,19 @@ function draftLineStep(spec: LineSpec, context: HostContext, keyPath: KeyPath): 
     throw invalidKeys(
       [...keyPath, 'match'],
       'match cannot be used with more than one line',
-      "they are kept between two comments; delete 'match', or write a separate step for each line",
+      "several lines are managed as a block between two comments; delete 'match', or write a separate step for each line",
     )
   if (occurrence !== 'all' && state === 'absent')
     throw invalidKeys(
       [...keyPath, 'occurrence'],
-      "'state: absent' removes every match",
+      "'occurrence' cannot be used with 'state: absent', which removes every match",
       "delete 'occurrence'",
     )
   if (isDeferred && isBlock)
-    throw invalidValue([...keyPath, 'line'], 'a secret or a runtime value goes into a single line only')
+    throw invalidValue(
+      [...keyPath, 'line'],
+      "'line' must be a single line if it contains a secret or a runtime value",
+    )
   if (isDeferred && !isKnownOnlyAtRunTime(value) && spec.create && spec.mode === undefined)
     throw invalidKeys(
       [...keyPath, 'create'],
@@ -93,7 +96,7 @@ function readPlacement(spec: LineSpec | BlockSpec, context: HostContext, keyPath
     throw invalidValue(
       [...keyPath, 'section'],
       `'${section}' is not a valid section name`,
-      'its name without the brackets',
+      'write the name without the brackets',
     )
   return {
     ...(spec.state === 'absent' && { state: spec.state }),
@@ -118,7 +121,7 @@ function readLinePattern(text: string, { read }: HostContext, keyPath: KeyPath):
 export const lineKind: StepKind<LineSpec> = {
   title: 'Edit lines of a file',
   does: 'Ensures that a file contains a given line exactly once. The line replaces the lines that the pattern `match` finds, or only one of them if `occurrence` is set. A text of several lines is enclosed in two marker comments. The edit is made on a copy, which must pass the `validate` command. The file keeps its owner and mode, and `runbook rollback` restores it.',
-  care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
+  care: "The comments around a multi-line text contain the step's name, so remove the old lines with `state: absent` when you rename the step. Patterns need `grep -P`, which Debian and Red Hat have.",
   facts: [lineFact, editedFact],
   draft: draftLineStep,
   forecast: listFileEditWarnings,
@@ -130,7 +133,7 @@ export const lineKind: StepKind<LineSpec> = {
 export const blockKind: StepKind<BlockSpec> = {
   title: 'Ensure that a file contains a block of lines',
   does: 'Ensures that a file contains the given text between two marker comments, which are added if they are missing. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
-  care: 'The default marker has the name of the step, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.',
+  care: "The default marker comments contain the step's name, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.",
   draft: draftBlockStep,
   forecast: listFileEditWarnings,
   warningFact: mountedFact,

@@ -11,14 +11,14 @@ import { QUICK_STEP_TIMING, type StepDraft, type HostContext } from './stepKind.
 const READ_LINK_SCRIPT = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
 const READ_LINK_SCRIPT_NAME = 'runbook-step-link'
 /** Creates a symlink. Arguments: target, path. An existing symlink to a folder is replaced, not followed. */
-const SET_LINK_SCRIPT = `if [ -d "$2" ] && [ ! -L "$2" ]; then echo "$2 is a folder, and stays" >&2; exit 1; fi
+const SET_LINK_SCRIPT = `if [ -d "$2" ] && [ ! -L "$2" ]; then echo "$2 is a folder, so it was not replaced" >&2; exit 1; fi
 mkdir -p -- "\${2%/*}/" && ln -sfn -- "$1" "$2"`
 const SET_LINK_SCRIPT_NAME = 'runbook-step-link-set'
 
 export const linkFact: Fact<{ readonly target: string }> = {
   name: 'step.link',
   about:
-    'Where the link at args {path} leads: null if nothing is there, or {target}; empty for what is no link.',
+    'The target of the symlink at args {path}: {target}, which is empty if the path is not a link; null if the path does not exist.',
   scope: 'host',
   probe: createScriptProbe(READ_LINK_SCRIPT, READ_LINK_SCRIPT_NAME, ['path']),
   shellCheck: linkShellCheck,
@@ -31,13 +31,21 @@ export const linkFact: Fact<{ readonly target: string }> = {
 export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, keyPath: KeyPath): StepDraft {
   const path = readPath(read, spec.path, [...keyPath, 'path'])
   if (spec.target === undefined)
-    throw invalidKeys(keyPath, "a link needs 'target'", 'the path it points to, as in /srv/app/releases/4')
+    throw invalidKeys(
+      keyPath,
+      "a link needs 'target'",
+      'write the path that the link points to, as in /srv/app/releases/4',
+    )
   const target = read.text(spec.target, [...keyPath, 'target'])
   if (!/^[^\r\n]+$/.test(target))
     throw invalidValue([...keyPath, 'target'], `'${target}' is not a valid path`)
   for (const key of ['mode', 'owner', 'group'] as const)
     if (spec[key] !== undefined)
-      throw invalidKeys([...keyPath, key], `a link has no '${key}'`, 'set it on the target instead')
+      throw invalidKeys(
+        [...keyPath, key],
+        `a link cannot have '${key}'`,
+        "set it on the link's target instead",
+      )
   return {
     goal: [{ fact: linkFact.name, host, args: { path }, is: { target } }],
     run: [scriptOp(SET_LINK_SCRIPT, SET_LINK_SCRIPT_NAME, [target, path], 30)],
@@ -59,7 +67,7 @@ export const simulateLinks: InstantSimulator = (line, host, simulation) => {
   }
   if (script?.name !== SET_LINK_SCRIPT_NAME) return undefined
   const [target = '', path = ''] = script.args
-  if (files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder, and stays\n`)
+  if (files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder, so it was not replaced\n`)
   files[path] = { content: `-> ${target}`, mode: '0777' }
   return exit(0)
 }

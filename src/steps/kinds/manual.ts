@@ -11,12 +11,16 @@ import type { StepKind } from './stepKind.ts'
  * output in the same way as the output of any command with `register`.
  */
 export const manualKind: StepKind<ManualSpec> = {
-  title: 'Have a person do something',
-  does: 'Tells a person what to do, in every run, and records who did it and the evidence under `expect`. Without a terminal, the run waits with exit code 19, and `runbook resume --answer yes --evidence NAME=VALUE` continues it.',
+  title: 'Ask an operator to do a manual task',
+  does: 'Shows instructions to an operator in every run. Records who did the task, and the evidence that `expect` asks for. Without a terminal, the run waits with exit code 19, and `runbook resume --answer yes --evidence NAME=VALUE` continues it.',
   care: 'Changes nothing, except that `register` stores the answer on a host. Evidence appears in the report, so it must not be a secret.',
   draft({ prompt, expect = {}, register }, { read, playbookName }, keyPath) {
     if (Object.hasOwn(expect, 'by'))
-      throw invalidValue([...keyPath, 'expect', 'by'], "'by' is always asked for", 'remove it')
+      throw invalidValue(
+        [...keyPath, 'expect', 'by'],
+        "'by' is reserved: runbook always asks who did the task",
+        'remove it',
+      )
     const question = buildQuestion(readMessage(read, prompt, keyPath), buildEvidenceSchema(expect))
     const keep = register && {
       argv: registerOutput(['cat'], `${register.name}@${playbookName}`),

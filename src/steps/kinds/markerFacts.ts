@@ -43,7 +43,7 @@ const HANDLER_FOLDER = /^[\w.-]*@\w[\w.-]*(\+boot)?$/
 export const pendingMarkersFact: Fact<{ readonly [cause: string]: string }> = {
   name: PENDING_MARKERS_FACT,
   about:
-    'Whether the step args {step} is owed on this host (PLAYBOOK/STEP@HOST): null, or the run that left the note by the name of the step that changed something.',
+    'Whether the `onChange` step args {step} (PLAYBOOK/STEP@HOST) is pending on this host: null, or a map from each step that triggered it to the run in which that happened.',
   scope: 'host',
   quick: true,
   probe: createScriptProbe(LIST_SCRIPT, LIST_SCRIPT_NAME, ['step']),
@@ -68,7 +68,7 @@ export type PendingMarkers = { readonly [step: string]: string }
 export const pendingHandlersFact: Fact<PendingMarkers> = {
   name: 'step.notes',
   about:
-    'All that is owed on this host to steps of the playbook args {playbook}: null, or the run that left the note by STEP@HOST.',
+    'All pending `onChange` steps of the playbook args {playbook} on this host: null, or a map from STEP@HOST to the run that triggered the step.',
   scope: 'host',
   quick: true,
   probe: createScriptProbe(LIST_ALL_SCRIPT, LIST_ALL_SCRIPT_NAME, ['playbook']),
@@ -76,7 +76,7 @@ export const pendingHandlersFact: Fact<PendingMarkers> = {
     const notes = parseRunIdsByName(output)
     if (!notes) return notes
     const badNames = Object.keys(notes).filter(name => !HANDLER_FOLDER.test(name))
-    for (const name of badNames) report?.(`the note of the owed step '${name}'`, 'has an unexpected name')
+    for (const name of badNames) report?.(`the file for the pending step '${name}'`, 'has an unexpected name')
     return Object.fromEntries(Object.entries(notes).filter(([name]) => !badNames.includes(name)))
   },
 }

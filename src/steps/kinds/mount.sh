@@ -37,7 +37,7 @@ elif [ -z "$now" ]; then
   mount_with "$options"
   trap - EXIT TERM
 elif [ ! -d "$source" ] && [ ! -f "$source" ] && [ "$(device "$now")" != "$(device "$source")" ]; then
-  echo "$path is the mount of $now already; unmount that first" >&2
+  echo "$path already has $now mounted; unmount it first" >&2
   exit 1
 elif drops_nfs_option || ! mount_with "remount,$options"; then
   echo "$path cannot take the options $options while it is mounted; /etc/fstab was not changed." >&2

@@ -94,7 +94,7 @@ function draftMountStep(
 ): StepDraft {
   const path = readPath(read, spec.path, [...keyPath, 'path'])
   if (path === '/' || /\s/.test(path))
-    throw invalidValue([...keyPath, 'path'], `'${path}' cannot be mounted on by a step`)
+    throw invalidValue([...keyPath, 'path'], `'${path}' is not allowed as a mount point`)
   if (spec.state === 'absent') {
     return {
       goal: [{ fact: mountFact.name, host, args: { path }, is: { now: null, boot: null } }],
@@ -110,7 +110,9 @@ function draftMountStep(
       throw invalidKeys(
         keyPath,
         `a mount needs '${key}'`,
-        key === 'type' ? "as mount -t has it, as in 'nfs'" : "what is mounted, as in 'nas:/export/data'",
+        key === 'type'
+          ? "write the type as for mount -t, as in 'nfs'"
+          : "write the device or share, as in 'nas:/export/data'",
       )
     return readFstabField(read, words, [...keyPath, key])
   }) as [string, string]
@@ -175,7 +177,7 @@ const simulateMounts: InstantSimulator = (line, host, simulation) => {
   const now = mounts[path]
   if (source === '') Reflect.deleteProperty(mounts, path)
   else if (now !== undefined && now.source !== source)
-    return exit(1, '', `${path} is the mount of ${now.source} already; unmount that first\n`)
+    return exit(1, '', `${path} already has ${now.source} mounted; unmount it first\n`)
   else if (now !== undefined && changesNfsSettings(type, now.options ?? '', options))
     return exit(1, '', `${path} cannot take the options ${options} while it is mounted\n`)
   else mounts[path] = { source, type, options }
@@ -192,7 +194,7 @@ function changesNfsSettings(type: string, oldOptions: string, newOptions: string
 export const mountKind: StepKind<MountSpec> = {
   title: 'Mount or unmount a file system, now and at boot',
   does: 'Mounts or unmounts a file system, then updates /etc/fstab and reloads systemd. fstab is changed last, so that a failed mount cannot block the next boot. Changed options are applied by remounting.',
-  care: 'Unmounting and remounting interrupt its users. If a remount cannot apply the options, as with most options of NFS, the step fails and says what to do: it never unmounts under running programs.',
+  care: 'Unmounting or remounting interrupts the programs that use the file system. If a remount cannot apply the options, as with most options of NFS, the step fails and prints what to do. It never unmounts a file system that is in use.',
   facts: [mountFact],
   draft: draftMountStep,
   touches: draft => ({

@@ -41,7 +41,7 @@ function draftPackageStep(
       throw invalidValue(
         [...keyPath, 'names', i],
         `'${name}' is not a valid package name`,
-        "a name, or name=version as in 'chrony=4.3-2'",
+        "write a name, or name=version as in 'chrony=4.3-2'",
       )
   }
   if (
@@ -54,7 +54,7 @@ function draftPackageStep(
       "delete the other keys, or write 'state: latest' for some packages",
     )
   if (spec.upgrade === undefined && names.length === 0)
-    throw invalidKeys(keyPath, 'no package is named', "add 'names', or 'upgrade: all'")
+    throw invalidKeys(keyPath, 'the step lists no packages', "add 'names', or 'upgrade: all'")
   if (spec.upgrade !== undefined)
     return {
       ...draftUpgrade(host, spec, [], facts),
@@ -67,8 +67,8 @@ function draftPackageStep(
     if (!isWanted || !/^[A-Za-z0-9][A-Za-z0-9.+_-]*$/.test(name))
       throw invalidValue(
         [...keyPath, 'replaces', i],
-        `'${name}' cannot be replaced`,
-        'the name of a package, which goes when the others come',
+        `'${name}' is not valid under 'replaces'`,
+        'name a package to remove while this step installs its replacement',
       )
   const upgrade = spec.state === 'latest' ? draftUpgrade(host, spec, names, facts) : { goal: [], run: [] }
   const withOptions = (script: string): string =>
@@ -148,7 +148,7 @@ const simulatePackages: InstantSimulator = (line, host, simulation) => {
 export const packageKind: StepKind<PackageSpec> = {
   title: 'Install, upgrade or remove packages',
   does: "Installs, upgrades or removes packages with apt, dnf, yum or zypper. The step fails rather than remove a package that it does not name. The plan lists each upgrade from the host's current package index, and apply installs exactly those versions.",
-  care: 'Packages may restart their own services. Where a product lives on a package, its members go one at a time. `upgrade` leaves the Docker Engine to `docker.version`, and the plan names every security fix that stays behind (RB1275). A named version is installed even if it is older. yum 3 (RHEL 7) follows its documentation and was not tried.',
+  care: 'Packages may restart their own services. If a cluster depends on a package, the step runs on one cluster member at a time. `upgrade` leaves the Docker Engine to `docker.version`, and the plan names every security fix that is not installed (RB1275). A named version is installed even if it is older. Support for yum 3 (RHEL 7) is based on its documentation, and is untested.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,
   forecast: listUpgradeWarnings,

@@ -21,5 +21,5 @@ else
 fi
 for name do
   is_installed "${name%%=*}" || ! provider=$(find_provider "${name%%=*}" | grep .) ||
-    { echo "$name is a virtual name, which the package $provider provides. That is installed now: write its name in the step" >&2; exit 1; }
+    { echo "$name is a virtual package. Its provider $provider is now installed: write that name in the step" >&2; exit 1; }
 done

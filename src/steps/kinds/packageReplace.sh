@@ -16,7 +16,7 @@ if @HAS_APT@; then
   LC_ALL=C apt-get -s --no-install-recommends install "$@" >/dev/null 2>&1 || apt -q update || exit
   for gone in $(plan "$@"); do
     printf '%s\n' "$old" | grep -qxF -e "$gone" && continue
-    echo "nothing was changed: $gone would have to go too, and is not named under 'replaces'" >&2
+    echo "nothing was changed: $gone would have to be removed too, but is not listed under 'replaces'" >&2
     exit 1
   done
   apt -q -y -o Dpkg::Options::=--force-confold -o APT::Get::allow-downgrades=true --no-install-recommends install "$@"

@@ -9,5 +9,5 @@ else
   "$(command -v dnf || command -v yum)" -q -y --disablerepo='*' --enablerepo="$name" --setopt="$name.skip_if_unavailable=0" makecache
 fi && exit
 rm -f -- "$file"
-echo "the package source $name cannot be used, and was taken away again" >&2
+echo "the package source $name cannot be used, so it was removed again" >&2
 exit 1

@@ -22,12 +22,16 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
   const { host, read } = context
   const { machine } = read.scope
   if (machine === undefined)
-    throw new UndecidedError(`where a package source is written depends on what ${host} is`)
+    throw new UndecidedError(`the package source's file depends on the operating system of ${host}`)
   const isSuse = machine['family'] === 'suse'
   const isRpm = isSuse || machine['family'] === 'redhat'
   const name = read.text(spec.name, [...keyPath, 'name'])
   if (!/^[a-z0-9][a-z0-9-]*$/.test(name))
-    throw invalidValue([...keyPath, 'name'], `'${name}' cannot name a source`, 'small letters, digits and -')
+    throw invalidValue(
+      [...keyPath, 'name'],
+      `'${name}' is not a valid source name`,
+      'use lowercase letters, digits and -',
+    )
   const file = isRpm
     ? `${repositoryFolders[isSuse ? 'zypper' : 'dnf']}/${name}.repo`
     : `/etc/apt/sources.list.d/${name}.list`
@@ -40,8 +44,8 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
   if (!/^(https?:\/\/?|file:\/{1,3})[^\s/]\S*$/.test(url))
     throw invalidValue(
       [...keyPath, 'url'],
-      `'${hideUrlPasswords(url)}' is no address`,
-      'it begins with https://, http:// or file:///',
+      `'${hideUrlPasswords(url)}' is not a valid URL`,
+      'start the URL with https://, http:// or file:///',
     )
   const readWords = (given: readonly string[], part: keyof PackageSourceSpec): readonly string[] =>
     read.list(given, [...keyPath, part]).map((word, i) => {
@@ -49,7 +53,7 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
       throw invalidValue(
         [...keyPath, part, i],
         `'${word}' is not valid under '${part}'`,
-        'one word of letters, digits and . _ / -',
+        'write one word of letters, digits and . _ / -',
       )
     })
   const suites = readWords(spec.suites ?? [], 'suites')
@@ -62,7 +66,11 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
     )
   const key = draftSigningKey(spec, keyFile, context, keyPath)
   if (key && spec.unsigned)
-    throw invalidKeys([...keyPath, 'unsigned'], 'a source with a key is not unsigned', "delete 'unsigned'")
+    throw invalidKeys(
+      [...keyPath, 'unsigned'],
+      "a source cannot have both a key and 'unsigned'",
+      "delete 'unsigned'",
+    )
   const architectures = readWords(spec.architectures ?? [], 'architectures')
   const options = [
     ...(architectures.length === 0 ? [] : [`arch=${architectures.join(',')}`]),
@@ -119,7 +127,7 @@ const simulateSourceRefresh: InstantSimulator = line =>
 export const packageSourceKind: StepKind<PackageSourceSpec> = {
   title: 'Add or remove a package source',
   does: 'Writes the repository definition and its signing key for apt, dnf, yum or zypper, and fetches its index. If that fails, the definition is removed again.',
-  care: 'Without `key`, `keyUrl` or `signedBy`, apt trusts only the keys of the system, and a source for the others is refused unless it says `unsigned: true` (RB1604). `state: absent` leaves a key that rpm has imported: `rpm -e gpg-pubkey-ID` removes it.',
+  care: "Without `key`, `keyUrl` or `signedBy`, apt trusts only the system's keys. For dnf, yum and zypper, such a source is refused unless it has `unsigned: true` (RB1604). `state: absent` leaves a key that rpm has imported: `rpm -e gpg-pubkey-ID` removes it.",
   draft: draftPackageSourceStep,
   forecast: checkSourceIsSigned,
   touches: () => ({

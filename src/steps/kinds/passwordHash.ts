@@ -24,7 +24,7 @@ case $hash in
 *:*) ;;
 \\$*\\$* | '!'* | '*') printf '%s:%s\\n' "$1" "$hash" | chpasswd -e; exit ;;
 esac
-echo "the password of $1 stays as it was: a hash is needed, as 'openssl passwd -6' prints it" >&2
+echo "the password of $1 was not changed: supply a hash, as printed by 'openssl passwd -6'" >&2
 exit 1`
 
 /** Reports whether a user has the given password hash. Requires root. */
@@ -53,8 +53,8 @@ export function draftPasswordHash(
     throw new StepError(
       'RB0906',
       keyPath,
-      'the hash of a password is a secret, and would be seen by others here',
-      "write where it is kept, as in 'env:ANN_PASSWORD_HASH' or 'age:ann.age'",
+      'a password hash is a secret, and must not be written in the playbook',
+      "refer to where the hash is stored, as in 'env:ANN_PASSWORD_HASH' or 'age:ann.age'",
     )
   return {
     check: { fact: passwordFact.name, host, args: { name, hash: hash as unknown as Json }, is: 'same' },

@@ -138,7 +138,7 @@ export function readMode(read: ValueReader, text: string, keyPath: KeyPath): str
   throw invalidValue(
     keyPath,
     `'${mode}' is not a valid file mode`,
-    "three or four octal digits in quotes, as in '0644'",
+    "write three or four octal digits in quotes, as in '0644'",
   )
 }
 
@@ -177,7 +177,7 @@ export function validateAccountName(name: string, keyPath: KeyPath): string {
   throw invalidValue(
     keyPath,
     `'${name}' is not a valid user or group name`,
-    'names, not numbers: letters, digits, _ . -',
+    'write a name, not a number; use letters, digits, _ . -',
   )
 }
 

@@ -24,7 +24,7 @@ const ANSWER_SCRIPT_NAME = 'runbook-step-confirmed'
 
 const answerFact: Fact = {
   name: 'step.confirmed',
-  about: 'Whether the question args {content} has a yes in args {path}: {yes}.',
+  about: 'Whether the file args {path} records a `yes` to the question args {content}: {yes}.',
   scope: 'host',
   probe(args) {
     const path = requireStringArg(args, 'path')
@@ -73,7 +73,7 @@ function draftTimedPause(spec: PauseSpec, { read, isProcedure }: HostContext, ke
   if (spec.message !== undefined || spec.remember)
     throw invalidValue(
       path,
-      "a 'pause' either asks or waits",
+      "a 'pause' cannot both ask a question and wait for a time",
       "remove 'seconds', or 'message' and 'remember'",
     )
   const seconds = read.number(spec.seconds ?? 0, path)
@@ -90,7 +90,7 @@ function draftTimedPause(spec: PauseSpec, { read, isProcedure }: HostContext, ke
 }
 
 export const pauseKind: StepKind<PauseSpec> = {
-  title: 'Wait for a person, or for some time',
+  title: "Wait for an operator's confirmation, or for a set time",
   does: 'Asks the operator a question, and continues only if the answer is `yes`; `no` fails the step. The question is asked whenever a later step has something to change. With `remember`, it is asked only until somebody has answered `yes`. It is asked in every run if the playbook is a procedure, or the step sets `always` or shows a fact with `after`. Without a terminal, the run stops with exit code 19, and `runbook resume --answer yes` continues it. With `seconds`, the step waits that long instead of asking.',
   care: 'Changes nothing, except that `remember` stores the answer.',
   draft: draftPauseStep,

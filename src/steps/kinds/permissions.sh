@@ -2,7 +2,7 @@
 path=$1 mode=$2 folder_mode=$3 owner=$4 group=$5 recursive=$6 create=$7 record=$8
 . ./undoRecord.sh
 each() { if [ "$recursive" = yes ]; then find -H "$path" ! -type l "$@"; else find -H "$path" -maxdepth 0 "$@"; fi; }
-if [ ! -e "$path" ] && [ "$create" = no ]; then echo "there is no $path; 'create: true' makes an empty file" >&2; exit 1; fi
+if [ ! -e "$path" ] && [ "$create" = no ]; then echo "$path does not exist; set 'create: true' to create an empty file" >&2; exit 1; fi
 begin_note "$record" || exit
 if [ ! -e "$path" ]; then : >"$note/created" && mkdir -p -- "${path%/*}/" && (umask 022 && : >>"$path") || exit; fi
 path=$(readlink -f -- "$path") || exit

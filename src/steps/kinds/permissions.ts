@@ -34,7 +34,7 @@ const RESTORE_SCRIPT = `[ ! -e "$note/before" ] || xargs -0 -r -n 3 sh -c '[ -L 
 export const permissionsFact: Fact = {
   name: 'step.permissions',
   about:
-    'Mode, owner and group of args {path}, or of its target if it is a link: null, or {mode, owner, group}. With args {tree: {mode?, directoryMode?, owner?, group?}} also {tree: true} if everything below the path has those. Args {ifMissing} is the answer for a missing path.',
+    'Mode, owner and group of args {path}, or of its target if it is a link: null, or {mode, owner, group}. With args {tree: {mode?, directoryMode?, owner?, group?}} also {tree: true} if everything below the path has these settings. Args {ifMissing} is the answer for a missing path.',
   scope: 'host',
   shellCheck: permissionsShellCheck,
   probe(args) {
@@ -94,7 +94,7 @@ function draftPermissionsStep(spec: PermissionsSpec, context: HostContext, keyPa
       ? mode
       : readMode(read, spec.directoryMode, [...keyPath, 'directoryMode'])
   if (Object.keys(permissions).length === 0 && directoryMode === undefined && !spec.create)
-    throw invalidKeys(keyPath, 'the step sets no permission', "add 'mode', 'owner' or 'group'")
+    throw invalidKeys(keyPath, 'the step sets no permissions', "add 'mode', 'owner' or 'group'")
   if (spec.recursive && isSystemCriticalFolder(path))
     throw invalidValue(
       [...keyPath, 'path'],
@@ -178,7 +178,7 @@ export const permissionsKind: StepKind<PermissionsSpec> = {
   facts: [permissionsFact],
   draft: draftPermissionsStep,
   forecast: (_, context) =>
-    warnIfFileWillBeMissing(context, 'correct the path, or make it in an earlier step'),
+    warnIfFileWillBeMissing(context, 'correct the path, or create it in an earlier step'),
   touches: draft =>
     draft.goal.some(({ args }) => getProperty(args, 'tree') !== undefined)
       ? { paths: listCheckedValues(draft, 'path') }

@@ -110,7 +110,7 @@ function describeGitCheckoutChange(answer: Json, version: string): string {
 function describeVirtualNames(providers: Providers = {}): string {
   return Object.entries(providers)
     .map(
-      ([name, provider]) => `will fail: ${name} is a virtual name, so write ${provider}, which provides it`,
+      ([name, provider]) => `will fail: ${name} is a virtual package; write its provider ${provider} instead`,
     )
     .join('; ')
 }

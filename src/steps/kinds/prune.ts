@@ -22,7 +22,7 @@ const LIST_SCRIPT = embedScript('steps/kinds/pruneList.sh', { MAX_PRUNED_FILES }
 /** Lists a folder's entries, except those named in the argument `keep`. A name with a trailing slash also covers its subtree. */
 export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   name: 'step.others',
-  about: `What is in the folder at args {path} besides args {keep}: {others}, at most ${MAX_PRUNED_FILES + 1} names.`,
+  about: `The entries of the folder args {path} that are not in args {keep}: {others}, at most ${MAX_PRUNED_FILES + 1} names.`,
   scope: 'host',
   probe(args) {
     const keep = getProperty(args, 'keep')
@@ -54,8 +54,8 @@ function listNamesThatPruneMustSpare(
     throw new StepError(
       'RB0916',
       [...keyPath, 'prune'],
-      `'${conflict.stepName}' also puts files into ${path}, and which ones cannot be told: they would be removed`,
-      "delete 'prune', or give each a folder of its own",
+      `step '${conflict.stepName}' also writes to ${path}, and 'prune' would remove its files because their names are unknown`,
+      "delete 'prune', or give each step its own folder",
     )
   const names = new Set(below.flatMap(({ name }) => (name.startsWith(`${path}/`) ? nameIn(name) : [])))
   const others = [...names].filter(name => name !== '' && !copied.has(name))
@@ -79,22 +79,22 @@ export function draftPruneStep(
 ): StepDraft {
   const path = readPath(read, rawPath, [...keyPath, 'path'])
   if (createdPaths === undefined && !isPreviewWithoutHost(read))
-    throw new UndecidedError(`what other steps put into ${path} is told by ${host}`)
+    throw new UndecidedError(`${host} must be queried for the files that other steps put into ${path}`)
   const keep = listNamesThatPruneMustSpare(path, copiedNames, createdPaths ?? [], keyPath)
   const query = { fact: extraFilesFact.name, host, args: { path, keep } }
   const answer = lookUpAnswer<{ readonly others: readonly string[] }>(query, facts)
   const takes = { p50Seconds: 1, p90Seconds: 5 }
   if (!answer && isPreviewWithoutHost(read)) {
-    const ask = `By hand on ${host}: remove from ${path} what these steps did not put there.`
+    const ask = `By hand on ${host}: delete the files in ${path} that these steps did not create.`
     return { goal: [], run: [{ ask, answer: { enum: ['yes'] } }], withinSeconds: 0, takes }
   }
-  if (!answer) throw new UndecidedError(`what else is in ${path} is told by ${host}`, query)
+  if (!answer) throw new UndecidedError(`${host} must be queried for the other files in ${path}`, query)
   const { others } = answer
   if (others.length > MAX_PRUNED_FILES)
     throw invalidValue(
       [...keyPath, 'prune'],
-      `more than ${MAX_PRUNED_FILES} other files are in ${path} on ${host}, and would be removed`,
-      'name a folder that has nothing but these files, or remove them by hand',
+      `'prune' would remove more than ${MAX_PRUNED_FILES} files from ${path} on ${host}`,
+      "use a folder that contains only this step's files, or remove the other files by hand",
     )
   const argv = ['rm', '-rf', '--one-file-system', '--', ...others.map(name => `${path}/${name}`)]
   const run = others.length === 0 ? [] : [{ exec: { argv }, timeoutSeconds: 300 }]

@@ -19,8 +19,8 @@ const REBOOT_NEEDED_SCRIPT_NAME = 'runbook-step-reboot-wanted'
 
 export const rebootNeededFact: Fact<{ readonly wanted: boolean }> = {
   name: 'step.reboot',
-  subject: (_, host) => `whether ${host} asks for a reboot`,
-  about: 'Whether the system asks for a reboot, after an upgrade for example: {wanted}.',
+  subject: (_, host) => `whether ${host} needs a reboot`,
+  about: 'Whether the system needs a reboot, after an upgrade for example: {wanted}.',
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', REBOOT_NEEDED_SCRIPT, REBOOT_NEEDED_SCRIPT_NAME] }),
   parse({ code, stdout }) {
@@ -35,9 +35,10 @@ const TRANSITIONAL_STATES = ['initializing', 'starting', 'stopping', 'maintenanc
 export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }> = {
   name: 'step.up',
   subject: (_, host) => `whether ${host} is up`,
-  about: 'Whether the system has started completely, and is not going down: {up, state}, as systemd says.',
+  about:
+    'Whether the system has started completely, and is not going down: {up, state}, as reported by systemd.',
   scope: 'host',
-  reason: answer => (answer === null ? undefined : `systemd says that the system is '${answer.state}'`),
+  reason: answer => (answer === null ? undefined : `systemd reports that the system is '${answer.state}'`),
   verifiesStepSuccess: true,
   probe: () => ({ argv: ['systemctl', 'is-system-running'] }),
   parse({ code, stdout }) {
@@ -57,7 +58,7 @@ mkdir -p "${REBOOT_MARKER_FOLDER}/$1" && echo "$2" >"${REBOOT_MARKER_FOLDER}/$1/
 const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
 function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostContext): StepDraft {
-  if (trigger === undefined) throw new Error('a reboot needs the name of its notes')
+  if (trigger === undefined) throw new Error('internal error: a reboot step has no trigger name')
   const { markerName: marker, hasOnChange } = trigger
   const isUp = { fact: systemUpFact.name, host, is: { up: true } }
   const hasRebooted = [markerAbsentCheck(host, marker), isUp]
@@ -120,7 +121,7 @@ const simulateReboot: Simulator = (line, host, simulation, within) => {
 export const rebootKind: StepKind<RebootSpec> = {
   title: 'Reboot a host',
   does: 'Reboots the host and waits until it is up again. The reboot happens only if the operating system needs one, or if a step named under `onChange` has changed something. It is skipped if somebody has already rebooted the host.',
-  care: 'Everything on the host is away for minutes. Members of a group go one after another, and only while the others have a quorum.',
+  care: 'All services on the host are down for some minutes. Cluster members reboot one at a time, and only while the other members have a quorum.',
   facts: [rebootNeededFact, systemUpFact],
   draft: draftRebootStep,
   touches: () => ({

@@ -25,7 +25,7 @@ export const remainingRulesFact: Fact<{
 }> = {
   name: 'step.remaining',
   about:
-    'The ports of args {needed} that no rule of the firewall allows, active or not, once those for args {without, from, zone?} are gone: {backend, active, docker, blocked, published?}. docker: whether the host has Docker; published: its ports that are open to every address. Used only for findings.',
+    'Which ports of args {needed} the firewall, active or not, would block after the rules for args {without, from, zone?} are removed: {backend, active, docker, blocked, published?}. docker: whether the host has Docker; published: its ports that are open to every address. Used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   probe(args) {

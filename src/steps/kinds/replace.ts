@@ -22,7 +22,7 @@ function draftReplaceStep(spec: ReplaceSpec, context: HostContext, keyPath: KeyP
     if (Number(long ?? short) > groupCount)
       throw invalidValue(
         [...keyPath, 'with'],
-        `'${reference}' refers to a group that 'match' does not have`,
+        `'${reference}' refers to a capture group that 'match' does not have`,
         String.raw`put that part of the pattern in parentheses, or write \\ for a backslash`,
       )
   return draftEditStep(spec, { ...patterns, with: replacement }, context, keyPath)

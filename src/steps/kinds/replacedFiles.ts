@@ -16,7 +16,7 @@ const MOUNTED_SCRIPT = embedScript('steps/kinds/mountedPaths.sh')
 export const mountedFact: Fact<{ readonly paths: readonly string[] }> = {
   name: 'step.mounted',
   about:
-    'The paths of the host that are mounted elsewhere, as in a container: {paths}. Used only for findings.',
+    'The paths of the host that are mounted elsewhere, as in a container: {paths}. Used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(MOUNTED_SCRIPT, MOUNTED_SCRIPT_NAME, []),
@@ -37,7 +37,7 @@ function warnIfContainerKeepsReadingOldFile(context: ForecastContext): readonly 
   const isFile =
     check?.is === 'same' ? isFact(check.fact, 'step.line') : getProperty(check?.is, 'kind') === 'file'
   if (!isFile || !mounted.includes(path) || !isPending(context)) return []
-  const message = `${path} is mounted by itself, as into a container, which keeps reading the old file`
+  const message = `${path} is bind-mounted as a single file, so a container would keep reading the old version`
   const help =
     'restart the container in a step with onChange, since a reload is not enough; or mount the folder'
   return [{ code: 'RB1272', message, help }]
@@ -49,8 +49,8 @@ function warnIfSecretNarrowsMode({ step, facts }: ForecastContext): readonly Cav
   if (getProperty(existing, 'kind') !== 'file' || getProperty(existing, 'private') !== false) return []
   const path = stringOrEmpty(getProperty(check?.args, 'path'))
   const mode = stringOrEmpty(getProperty(existing, 'mode'))
-  const message = `${path} gets a secret, so it goes from mode ${mode} to its owner alone`
-  const help = "if a service of another user reads it, write its 'owner', or its 'group' and mode: '0640'"
+  const message = `${path} will contain a secret, so its mode changes from ${mode} to owner-only access`
+  const help = "if another user's service reads the file, set 'owner', or set 'group' and mode: '0640'"
   return [{ code: 'RB1271', message, help }]
 }
 
@@ -62,6 +62,6 @@ export function listFileEditWarnings(
   { kind }: { readonly kind: string },
   context: ForecastContext,
 ): readonly Caveat[] {
-  const help = `correct the path, or ${kind === 'replace' ? 'make the file in an earlier step' : "add 'create: true'"}`
+  const help = `correct the path, or ${kind === 'replace' ? 'create the file in an earlier step' : "add 'create: true'"}`
   return [...warnIfFileWillBeMissing(context, help), ...warnIfContainerKeepsReadingOldFile(context)]
 }

@@ -44,7 +44,7 @@ function isDestructive(entry: StepEntry, action: ActionSpec, draft: StepDraft): 
 export function reportUnderstatedRiskOfDeletion({ spec, path }: StepEntry): readonly Finding[] {
   const { risk, name, actions } = spec
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
-  const message = `step '${name}' deletes data, so it is irreversible although it says 'risk: ${risk}'`
+  const message = `step '${name}' deletes data, so it is irreversible despite 'risk: ${risk}'`
   return [createFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
 }
 
@@ -55,7 +55,7 @@ export function explainRiskOfUnseenDeletion({ spec, path }: StepEntry): readonly
     deletesUnseenFiles(getWrittenCommandText(action))
   if (spec.risk !== undefined || !spec.actions.some(isRatedForIt)) return []
   const message = `step '${spec.name}' counts as irreversible, since the plan cannot see which files 'xargs rm' gets`
-  return [createFinding('RB0971', path, message, "write 'risk: none' if they are disposable")]
+  return [createFinding('RB0971', path, message, "write 'risk: none' if the files are disposable")]
 }
 
 /**

@@ -56,13 +56,13 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
     throw invalidValue(
       [...keyPath, 'name'],
       `'${name}' is not a valid systemd unit name`,
-      "as systemctl lists it, as in 'chrony'",
+      "write the name as systemctl lists it, such as 'chrony'",
     )
   const { state } = spec
   if (spec.timeoutSeconds !== undefined && state !== 'completed')
     throw invalidKeys(
       [...keyPath, 'timeoutSeconds'],
-      "'timeoutSeconds' goes with 'state: completed'",
+      "'timeoutSeconds' needs 'state: completed'",
       'delete it',
     )
   const enabled = spec.enabled ?? chooseBootSetting(name, state, context)
@@ -79,7 +79,7 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
       throw invalidKeys(
         [...keyPath, 'state'],
         `'${state}' without 'onChange' would run on every apply`,
-        "name the steps after which it is due, under 'onChange'; or, if every run is meant, give the playbook 'procedure: true'",
+        "list the steps that trigger it under 'onChange'; or, to run it every time, give the playbook 'procedure: true'",
       )
     const running = { goal, run: atBoot, withinSeconds: 60 }
     return {
@@ -147,8 +147,8 @@ const simulateSetBoot: Simulator = (line, _host, _simulation, within) => {
 
 export const serviceKind: StepKind<ServiceSpec> = {
   title: 'Start, stop, restart or reload a systemd unit',
-  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. A started service must stay up for 3 seconds; if it fails, its journal is shown. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something, or in every run of a procedure. `completed` runs a one-shot unit, and fails if that does. Changed unit files are reloaded first.',
-  care: 'Stopping or restarting a unit interrupts its users. Where a product lives on the unit, its members go one at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
+  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. A started service must stay up for 3 seconds; if it fails, its journal is shown. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something, or in every run of a procedure. `completed` runs a one-shot unit, and fails if the unit fails. Changed unit files are reloaded first.',
+  care: 'Stopping or restarting a unit interrupts its users. If a cluster depends on the unit, the step runs on one cluster member at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   draft: draftServiceStep,
   forecast: warnIfUnitWillBeMissing,
   touches: ({ run }) =>

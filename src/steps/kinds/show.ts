@@ -7,8 +7,8 @@ import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
  * output.
  */
 export const showKind: StepKind<ShowSpec> = {
-  title: 'Show a text',
-  does: 'Prints a text for each host, in every run. It may contain facts and registered outputs, but no secret.',
+  title: 'Print a message',
+  does: 'Prints a message for each host, in every run. It may contain facts and registered outputs, but no secret.',
   care: 'Changes nothing.',
   draft: ({ message }, { read }, keyPath) => ({
     goal: [],

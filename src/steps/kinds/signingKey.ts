@@ -51,7 +51,7 @@ export function draftSigningKey(
     throw invalidValue(
       [...keyPath, 'signedBy'],
       `apt cannot read the path '${existing}'`,
-      'no blank, comma or ]',
+      'use a path without spaces, commas or ]',
     )
   }
   if (key?.bytes !== undefined) {
@@ -69,12 +69,12 @@ export function draftSigningKey(
     throw invalidValue(
       [...keyPath, 'keyUrl'],
       `'${hideUrlPasswords(url)}' is not a URL`,
-      'it begins with https://',
+      'start the URL with https://',
     )
   if (url.startsWith('http:') && sha256 === '')
     throw invalidKeys(
       [...keyPath, 'keyUrl'],
-      'a key from an http:// URL can be replaced on its way to the host',
+      'a key fetched over http:// can be tampered with in transit',
       "add 'keySha256', or use https://",
     )
   const download = `${path}.runbook-download`

@@ -23,7 +23,7 @@ type LoginRules = {
 export const loginFact: Fact<LoginRules> = {
   name: 'step.login',
   about:
-    'Whom sshd lets in: {pam, locked, allowUsers, allowGroups}. locked: the accounts that it refuses without PAM. Used only for findings.',
+    'Which users sshd allows to log in: {pam, locked, allowUsers, allowGroups}. locked: the accounts that it refuses without PAM. Used only for warnings and errors.',
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(LOGIN_SCRIPT, LOGIN_SCRIPT_NAME, []),
@@ -74,12 +74,12 @@ export function warnIfSshdWillRefuseUser(spec: UserSpec, context: ForecastContex
         help: `set 'UsePAM yes', or unlock the account without giving it a password: usermod -p '*' ${name}`,
       },
     !mayAllow(rules.allowUsers, [name]) && {
-      why: 'the name is not among the AllowUsers of sshd',
-      help: 'add it in /etc/ssh/sshd_config',
+      why: "the user is not in sshd's AllowUsers",
+      help: 'add the user in /etc/ssh/sshd_config',
     },
     !mayAllow(rules.allowGroups, [typeof primaryGroup === 'string' ? primaryGroup : name, ...groups]) && {
-      why: 'none of its groups is among the AllowGroups of sshd',
-      help: `add one of them to 'groups': ${rules.allowGroups.join(', ')}`,
+      why: "none of the user's groups is in sshd's AllowGroups",
+      help: `add an allowed group to 'groups': ${rules.allowGroups.join(', ')}`,
     },
   ].filter(refusal => refusal !== false)
   const changesSshd = (): boolean =>

@@ -37,7 +37,7 @@ function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, keyPath:
     throw invalidValue(
       [...keyPath, 'name'],
       `'${name}' is not a valid kernel parameter name`,
-      "as sysctl writes it, as in 'vm.max_map_count'",
+      "write the name as sysctl prints it, such as 'vm.max_map_count'",
     )
   const value = collapseBlanks(
     typeof spec.value === 'number' ? String(spec.value) : read.text(spec.value, [...keyPath, 'value']),
@@ -84,7 +84,7 @@ const simulateSysctl: InstantSimulator = ({ argv }, host, simulation) => {
 export const sysctlKind: StepKind<SysctlSpec> = {
   title: 'Set a kernel parameter',
   does: 'Sets the kernel parameter now, and writes it to a file under /etc/sysctl.d so that it survives a reboot.',
-  care: 'Not undone automatically: set the previous value.',
+  care: 'The change is not undone automatically: set the previous value yourself.',
   facts: [sysctlFact],
   draft: draftSysctlStep,
   touches: draft => ({ goalPaths: true, paths: listCheckedValues(draft, 'name').map(toProcPath) }),

@@ -19,7 +19,7 @@ const SET_SCRIPT = embedScript('steps/kinds/systemSet.sh')
 export const systemFact: Fact<string> = {
   name: 'step.system',
   about:
-    "Whether args {name} (hostname, timezone, locale or module) of the host is args {value}: 'same', or what it is, now and at boot.",
+    "Whether the host's setting args {name} (hostname, timezone, locale or module) equals args {value}: 'same', or else its current and boot-time values.",
   scope: 'host',
   probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['name', 'value']),
   parse: ({ code, stdout }) => (code === 0 && stdout.trim() !== '' ? stdout.trim() : undefined),
@@ -27,10 +27,10 @@ export const systemFact: Fact<string> = {
 
 /** The valid pattern for each setting, and the hint that is shown for an invalid value. */
 const SETTING_FORMATS = {
-  hostname: [/^[a-zA-Z0-9]([a-zA-Z0-9.-]{0,62}[a-zA-Z0-9])?$/, "letters, digits, - and ., as in 'web-1'"],
+  hostname: [/^[a-zA-Z0-9]([a-zA-Z0-9.-]{0,62}[a-zA-Z0-9])?$/, "use letters, digits, - and ., as in 'web-1'"],
   timezone: [/^[A-Za-z][A-Za-z0-9_+-]*(\/[A-Za-z0-9_+-]+)*$/, "as in 'Europe/Berlin'"],
   locale: [/^(C|POSIX|[a-z]{2,3}(_[A-Z]{2})?)(\.[A-Za-z0-9-]+)?(@[a-z]+)?$/, "as in 'de_DE.UTF-8'"],
-  module: [/^[A-Za-z0-9_-]+$/, "as lsmod lists it, as in 'br_netfilter'"],
+  module: [/^[A-Za-z0-9_-]+$/, "write the name as lsmod lists it, such as 'br_netfilter'"],
 } as const
 
 /** The paths that store or reflect each setting. */
@@ -69,7 +69,7 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, keyPath:
     throw invalidKeys(
       keyPath,
       'the system step has no settings',
-      'name hostname, timezone, locale or modules',
+      "add 'hostname', 'timezone', 'locale' or 'modules'",
     )
   return { goal, run, withinSeconds: 5, takes: { p50Seconds: 1, p90Seconds: 20 } }
 }
@@ -98,7 +98,7 @@ const simulateSystemSettings: InstantSimulator = (line, host, simulation) => {
 export const systemKind: StepKind<SystemSpec> = {
   title: 'Set host name, time zone, locale and kernel modules',
   does: 'Sets the host name, time zone, locale and kernel modules, so that they also survive a reboot. A missing locale is generated with locale-gen, if that is installed.',
-  care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. What Red Hat does differently (/etc/locale.conf, language packs) was taken from its documentation, not tried.',
+  care: 'Services keep the old time zone and locale until they are restarted. /etc/hosts stays as it is: add a new host name with `line`. Support for Red Hat (/etc/locale.conf, language packs) is based on its documentation, and is untested.',
   facts: [systemFact],
   draft: draftSystemStep,
   touches: draft => ({

@@ -30,7 +30,7 @@ function selectTemplate(spec: TemplateSpec, { read }: HostContext, keyPath: KeyP
   const files = spec.candidates.map(({ source }) => source.file)
   throw invalidKeys(
     keyPath,
-    `template '${name}' is not there`,
+    `template '${name}' does not exist`,
     suggestName(name, files, 'the files that match'),
   )
 }

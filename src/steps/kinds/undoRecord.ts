@@ -18,8 +18,7 @@ if [ -d "$note" ]; then echo yes; else echo no; fi`
 
 export const undoableFact: Fact<boolean> = {
   name: 'step.undoable',
-  about:
-    'Whether the host has the undo note args {note}, from which a step can be rolled back: true or false.',
+  about: 'Whether the host has the saved data args {note} that is needed to roll a step back: true or false.',
   scope: 'host',
   probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['note']),
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),

@@ -12,7 +12,7 @@ all=$dir/all
 mkdir "$all" || exit
 if tar -tf "$part" >/dev/null 2>&1; then tar -xof "$part" -C "$all"
 elif command -v unzip >/dev/null; then unzip -q "$part" -d "$all"
-else echo "$part is no tar archive that this host can read, and there is no unzip" >&2; exit 1; fi || exit
+else echo "$part is not a tar archive that this host can read, and unzip is not installed" >&2; exit 1; fi || exit
 chmod 755 "$all" || exit
 new=$all/$member
 if [ ! -e "$new" ]; then echo "the archive has no $member; it has: $(cd "$all" && echo ./* | cut -c1-200)" >&2; exit 1; fi

@@ -35,7 +35,7 @@ const EXTRACT_SCRIPT = embedScript('steps/kinds/unpack.sh')
 export const unpackedFact: Fact<'same' | 'other'> = {
   name: 'step.unpacked',
   about:
-    "Whether what is at args {path} is member args {member} of the archive with the digest args {sha256}, unchanged: 'same' or 'other'; null if nothing is there.",
+    "Whether args {path} is an unchanged copy of the entry args {member} of the archive with the digest args {sha256}: 'same' or 'other'; null if nothing is there.",
   scope: 'host',
   probe: createScriptProbe(CHECK_SCRIPT, CHECK_SCRIPT_NAME, ['path', 'sha256', 'member']),
   parse: parseComparisonScriptOutput,

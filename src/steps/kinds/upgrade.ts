@@ -70,8 +70,12 @@ function readUpgrades(host: HostName, facts: Facts): AvailableUpgrades {
   if (answer && 'packages' in answer) return answer
   const help = answer
     ? `repair or remove the source that fails on ${host}: ${answer.error}`
-    : `see that ${host} answers, and that it can download its package index within the time limit of ${LIST_UPGRADES_MINUTES} minutes`
-  throw new UndecidedError(`what can be upgraded is told by the package sources of ${host}`, query, help)
+    : `check that ${host} is reachable, and can download its package index within the time limit of ${LIST_UPGRADES_MINUTES} minutes`
+  throw new UndecidedError(
+    `the package sources of ${host} must be queried for available upgrades`,
+    query,
+    help,
+  )
 }
 
 const isInScope = ({ upgrade }: PackageSpec, { security }: AvailableUpgrade): boolean =>
@@ -131,13 +135,13 @@ export function listUpgradeWarnings(
     ofEngine.length > 0 && {
       code: 'RB1275',
       message: `'upgrade' leaves out ${ofEngine.map(({ name, to, security }) => `${name} ${to}${security ? ' (a security fix)' : ''}`).join(', ')}`,
-      help: "upgrade the engine by 'docker.version', or name these packages in a step with 'state: latest'",
+      help: "upgrade Docker with 'docker.version', or name these packages in a step with 'state: latest'",
       isMinor: !ofEngine.some(({ security }) => security),
     },
     withheld.length > 0 && {
       code: 'RB1275',
-      message: `the security fixes for ${withheld.join(', ')} stay behind: the package manager does not offer them`,
-      help: 'see whether they are held, pinned or excluded, or would remove another package',
+      message: `the security fixes for ${withheld.join(', ')} will not be installed: the package manager does not offer them`,
+      help: 'check whether these packages are held, pinned or excluded, or would remove another package',
     },
     spec.upgrade === 'security' &&
       answer.partial && {
@@ -159,7 +163,7 @@ export function listUpgradeWarnings(
       step.goal.some(({ fact }) => fact === versionsFact.name) && {
         code: 'RB1276',
         message: 'needrestart will restart every service that uses an upgraded library',
-        help: "put the step into a group with 'atOnce' if the hosts stand in for each other",
+        help: "put the step into a group with 'atOnce' if the hosts are redundant and must not restart together",
       },
   ]
   return caveats.filter(caveat => typeof caveat === 'object')

@@ -22,7 +22,7 @@ const MOVE_UPLOAD_SCRIPT = [
   // Flush the file to disk before the step counts as done, as jobs.sh does.
   'if [ "${sum%% *}" = "$2" ]; then mv -f -- "$1" "$3" || exit; dd if=/dev/null of="$3" conv=notrunc,fsync 2>/dev/null; exit 0; fi',
   'rm -f -- "$1"',
-  'echo "what came is not what was planned: the file beside the playbook has changed, or there is no room" >&2',
+  'echo "the uploaded file differs from the plan: the file beside the playbook has changed, or the disk is full" >&2',
   'exit 1',
 ].join('; ')
 

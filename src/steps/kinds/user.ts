@@ -56,7 +56,7 @@ const READ_ACCOUNT_SCRIPT =
 
 export const accountFact: Fact<{ readonly group: string; readonly comment: string }> = {
   name: 'step.account',
-  about: 'The own group and the comment of a user on the host, args {name}: null, or {group, comment}.',
+  about: 'The primary group and the comment of a user on the host, args {name}: null, or {group, comment}.',
   scope: 'host',
   probe: createScriptProbe(READ_ACCOUNT_SCRIPT, 'runbook-step-account', ['name']),
   shellCheck: accountShellCheck,
@@ -92,7 +92,7 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
     spec.group === undefined ? undefined : readAccountName(read, spec.group, [...keyPath, 'group'])
   const comment = spec.comment === undefined ? undefined : read.text(spec.comment, [...keyPath, 'comment'])
   if (comment !== undefined && /[:\r\n]/.test(comment))
-    throw invalidValue([...keyPath, 'comment'], "a comment has neither ':' nor a line end")
+    throw invalidValue([...keyPath, 'comment'], "a comment cannot contain ':' or a line break")
   const credentials = draftSshKeysAndPassword(spec, name, context, keyPath)
   const commonOptions = [
     ...(uid === undefined ? [] : ['--uid', String(uid)]),
@@ -231,7 +231,7 @@ const simulateUsers: InstantSimulator = (line, host, simulation) => {
 export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
   does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. The host records the groups and SSH keys that the step adds, and they are removed once the playbook drops them. A new user's primary group defaults to the group with the user's name.",
-  care: 'Removing an account keeps its home folder. Keys and groups that the user had before stay, as do those that a procedure has added. To take such a key away, remove its line from authorized_keys with `line`.',
+  care: 'Removing an account keeps its home folder. Keys and groups that the user had before stay, as do keys and groups that a playbook with `procedure: true` added. To revoke such a key, remove its line from authorized_keys with `line`.',
   facts: [
     userFact,
     accountFact,

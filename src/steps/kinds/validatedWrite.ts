@@ -22,7 +22,7 @@ const VALIDATE_SCRIPT = `part=$1
 shift
 "$@" && exit
 rm -f -- "$part"
-echo "the old file stays as it was: $1 refuses the new text" >&2
+echo "the file was not changed: $1 rejected the new content" >&2
 exit 1`
 
 /** Moves a validated file into place. Arguments: temporary file, destination, mode. */

@@ -61,24 +61,28 @@ function buildWaitCheck(spec: WaitForSpec, context: HostContext, keyPath: KeyPat
   if (given.length !== 1)
     throw invalidKeys(
       keyPath,
-      "what is waited for is one of 'port', 'http' and 'command'",
+      "'waitFor' needs exactly one of 'port', 'http' and 'command'",
       given.length === 0 ? 'name one' : 'write a separate step for each',
     )
   if (spec.address !== undefined && spec.port === undefined)
     throw invalidKeys(
       [...keyPath, 'address'],
-      "an 'address' goes with a 'port'",
-      'a URL has its address in it',
+      "'address' can only be used with 'port'",
+      "for 'http', put the address into the URL",
     )
   if (spec.port !== undefined) {
     const port = read.number(spec.port, [...keyPath, 'port'])
     if (port < 1 || port > 65_535)
-      throw invalidValue([...keyPath, 'port'], `${port} is no port`, '1 to 65535')
+      throw invalidValue([...keyPath, 'port'], `${port} is not a port number`, '1 to 65535')
     if (spec.address === undefined)
       return { fact: 'os.listening', host, args: { port }, is: { listening: true } }
     const address = read.text(spec.address, [...keyPath, 'address'])
     if (!/^[A-Za-z0-9]([A-Za-z0-9.:-]*[A-Za-z0-9])?$/.test(address))
-      throw invalidValue([...keyPath, 'address'], `'${address}' is no address`, 'an IP address or a name')
+      throw invalidValue(
+        [...keyPath, 'address'],
+        `'${address}' is not a valid address`,
+        'write an IP address or a host name',
+      )
     return { fact: portFact.name, host, args: { address, port }, is: { open: true } }
   }
   if (spec.http !== undefined) {
@@ -87,7 +91,7 @@ function buildWaitCheck(spec: WaitForSpec, context: HostContext, keyPath: KeyPat
       throw invalidValue(
         [...keyPath, 'http', 'url'],
         `'${url}' is no URL`,
-        'http:// or https://, without user and password',
+        'write an http:// or https:// URL without user and password',
       )
     const { insecure, status } = spec.http
     return { fact: httpFact.name, host, args: { url, ...(insecure && { insecure }) }, is: { status } }
@@ -96,7 +100,7 @@ function buildWaitCheck(spec: WaitForSpec, context: HostContext, keyPath: KeyPat
 }
 
 export const waitForKind: StepKind<WaitForSpec> = {
-  title: 'Wait for something',
+  title: 'Wait for a port, a URL or a command',
   does: 'Waits until a port is open, an HTTP request succeeds or a command succeeds, up to a time limit.',
   care: 'Changes nothing.',
   facts: [portFact, httpFact],

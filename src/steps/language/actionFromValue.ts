@@ -18,7 +18,7 @@ export function buildStandInAction({ whole = [] }: StepSpec): ActionSpec {
 /** Evaluates an action that is given as a single `${{ … }}`. @throws UndecidedError, or StepError if the result violates the playbook schema */
 export function evaluateWholeAction(spec: StepSpec, read: ValueReader): ActionSpec {
   const [only] = spec.whole ?? []
-  if (only === undefined) throw new Error('a step without an action was made')
+  if (only === undefined) throw new Error('internal error: a step has no action')
   const { kind, keys } = only
   const result = read.plain(keys, [kind])
   const shortKey = findShortKey(kind)
@@ -28,14 +28,16 @@ export function evaluateWholeAction(spec: StepSpec, read: ValueReader): ActionSp
     throw new StepError(
       'RB0905',
       [kind],
-      `'${keys}' is ${describeType(value)}, and a map is wanted`,
-      kind === 'command' ? `to run a text, write command: { shell: '${keys}' }` : 'as in { name: ann }',
+      `'${keys}' is ${describeType(value)}, but must be a map`,
+      kind === 'command'
+        ? `to run a string as a script, write command: { shell: '${keys}' }`
+        : 'as in { name: ann }',
     )
   if (kind === 'http' && value['from'] === 'controller' && read.listHostValues(keys).length > 0)
     throw new StepError(
       'RB0907',
       [kind],
-      `'${keys}' comes from a host, so it cannot be a request that the controller sends`,
+      `'${keys}' comes from a host, so it must not define a request that the controller sends`,
       "write the keys of 'http' in the step, with the server in 'url'",
     )
   const unquoted = read.listHostTexts(keys).filter(({ isQuoted }) => !isQuoted)

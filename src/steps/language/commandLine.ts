@@ -50,8 +50,8 @@ function readArgv(
   if ((line.argv === undefined) === (line.shell === undefined))
     throw invalidKeys(
       keyPath,
-      "a command is either 'argv' or 'shell'",
-      'argv: one word an item, nothing is interpreted; shell: a text for sh',
+      "a command needs exactly one of 'argv' and 'shell'",
+      "'argv' is a list of arguments, run without a shell; 'shell' is a script for sh",
     )
   const argv =
     line.argv === undefined

@@ -83,7 +83,7 @@ export function isList(value: Data): value is readonly Data[] {
 
 export function describeType(value: Data): string {
   if (value === null) return 'empty'
-  if (isDeferred(value)) return isKnownOnlyAtRunTime(value.value) ? 'known only later' : 'a secret'
+  if (isDeferred(value)) return isKnownOnlyAtRunTime(value.value) ? 'a runtime value' : 'a secret'
   if (typeof value === 'object') return isList(value) ? 'a list' : 'a map'
   return { string: 'a text', number: 'a number', boolean: 'a boolean' }[typeof value as 'string']
 }
@@ -126,7 +126,7 @@ export function fromCel(value: unknown, source: string, path: KeyPath): Data {
   if (typeof value === 'string' && value.includes('\0'))
     throw invalidValue(
       path,
-      `'${abbreviateSource(source)}' gives a text with a NUL character, which no command can carry`,
+      `'${abbreviateSource(source)}' contains a NUL character, which cannot be passed to a command`,
     )
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value
   if (value instanceof DeferredValue) return value
@@ -139,8 +139,8 @@ export function fromCel(value: unknown, source: string, path: KeyPath): Data {
     throw new StepError(
       'RB0905',
       path,
-      `'${abbreviateSource(source)}' gives no text, number, boolean, list or map`,
-      'take a member of it, as in host.name or vars.list[0]',
+      `'${abbreviateSource(source)}' does not evaluate to a string, number, boolean, list or map`,
+      'select a field or an item, as in host.name or vars.list[0]',
     )
   const entries: [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value)
   return Object.fromEntries(entries.map(([name, item]) => [String(name), fromCel(item, source, path)]))

@@ -80,7 +80,7 @@ export function resolveRuntimeReference(
     `'${source.trim()}' needs '${[...runtimeInputs.keys()].join("' and '")}', which is known only during the run, so the plan cannot compute with it`,
     runtimeInputs.has('item')
       ? "write ${{ item }} or ${{ item.KEY }} by itself, and compute in 'forEach', as in lines(facts.NAME).map(x, x.trim())"
-      : `write \${{ ${[...runtimeInputs.keys()][0] ?? ''} }} by itself, as in a command's 'stdin', and let a command do the computing or the loop`,
+      : `write \${{ ${[...runtimeInputs.keys()][0] ?? ''} }} by itself, as in a command's 'stdin', and do the computation or the loop in the command`,
   )
 }
 

@@ -102,7 +102,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     const { problem, help, names } = expression
     if (problem !== undefined) throw new StepError('RB0904', [], problem, help)
     if (names.has('machine') && scope.machine === undefined)
-      throw new UndecidedError(`'${abbreviateSource(source)}' asks what ${scope.host.name} is`)
+      throw new UndecidedError(`'${abbreviateSource(source)}' needs the system details of ${scope.host.name}`)
     for (const { error, stopsAtOnce } of listFailedInputs(source, expression, scope))
       if (stopsAtOnce) throw error
     return expression
@@ -151,14 +151,14 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
           throw new StepError(
             'RB0904',
             [],
-            `'${['facts', ...factNames.slice(0, 1)].filter(name => name !== ANY_NAME).join('.')}' is not known here`,
-            "a fact is not made of others, and the steps of a file see only that file's 'facts' and what 'with' passes",
+            `'${['facts', ...factNames.slice(0, 1)].filter(name => name !== ANY_NAME).join('.')}' cannot be used here`,
+            "a fact cannot use other facts, and a step file sees only its own 'facts' and the values passed in 'with'",
           )
         throw new MissingValueError(
           'RB0905',
           [],
-          `'${abbreviateSource(source)}' (${type}) gives nothing on ${scope.host.name}: ${summarizeError(error)}`,
-          'what may be missing is asked with has(), as in has(host.site) && host.site == "east"',
+          `'${abbreviateSource(source)}' (${type}) cannot be evaluated on ${scope.host.name}: ${summarizeError(error)}`,
+          'test for an optional value with has(), as in has(host.site) && host.site == "east"',
         )
       }
     },
@@ -222,7 +222,7 @@ function parseExpression(
   })
   if (source.trim() === '') return invalid('an empty expression')
   if (source.length > MAX_EXPRESSION_CHARS)
-    return invalid(`an expression of ${source.length} characters; ${MAX_EXPRESSION_CHARS} at most`)
+    return invalid(`the expression has ${source.length} characters; the limit is ${MAX_EXPRESSION_CHARS}`)
   try {
     const expression = environment.parse(source)
     const names = new Set<string>()
@@ -247,17 +247,20 @@ function parseExpression(
     const unknown = vars && factNames.find(name => name !== ANY_NAME && !declaredFacts.includes(name))
     if (unknown === undefined)
       return invalid(
-        `'${abbreviateSource(source)}' does not fit together: ${summarizeError(error)}`,
+        `'${abbreviateSource(source)}' has a type error: ${summarizeError(error)}`,
         /\b(?:file|lookup)\(/.test(source) ? LOCAL_FILE_HELP : suggestOperatorSymbols(source),
       )
     const help =
-      declaredFacts.length === 0 ? "write it under 'facts'" : suggestName(unknown, declaredFacts, 'facts')
+      declaredFacts.length === 0 ? "define it under 'facts'" : suggestName(unknown, declaredFacts, 'facts')
     return invalid(`no fact is called '${unknown}'`, help)
   } catch (error) {
     const operatorHelp = suggestOperatorSymbols(source)
     return operatorHelp === undefined
-      ? invalid(`'${abbreviateSource(source)}' is no expression: ${summarizeError(error)}`)
-      : invalid(`'${abbreviateSource(source)}' is no expression: operators are signs`, operatorHelp)
+      ? invalid(`'${abbreviateSource(source)}' is not a valid expression: ${summarizeError(error)}`)
+      : invalid(
+          `'${abbreviateSource(source)}' is not a valid expression: write operators as symbols`,
+          operatorHelp,
+        )
   }
 }
 
@@ -326,7 +329,7 @@ function createCelEnvironment({ vars, facts, hasLocals }: Declarations, hasItem:
         'RB0906',
         [],
         'secret() takes a reference, not the secret itself',
-        'write secret("env:NAME") or secret("file:PATH"); when this was the real secret, change it',
+        'write secret("env:NAME") or secret("file:PATH"); if you wrote the real secret here, rotate it',
       )
     })
     .registerFunction(`string.${SAFE_MATCHES}(string): bool`, matchesPattern)

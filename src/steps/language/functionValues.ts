@@ -12,7 +12,7 @@ export function isSecret(value: unknown): value is DeferredValue {
 }
 
 export function listEntries(map: unknown): readonly (readonly [string, unknown])[] {
-  if (!isMapValue(map)) throw new Error(`a map is wanted, and this is ${getTypeNameOfValue(map)}`)
+  if (!isMapValue(map)) throw new Error(`expected a map, but got ${getTypeNameOfValue(map)}`)
   return map instanceof Map ? [...(map as Map<string, unknown>)] : Object.entries(map)
 }
 
@@ -40,7 +40,7 @@ export function printValue(value: unknown): string {
 
 function toPythonRepr(value: unknown): string {
   if (isSecret(value))
-    throw new Error('a secret can only be passed on: it is not known when the plan is made')
+    throw new Error('a secret is not known during planning, so it can only be passed on unchanged')
   if (value === null) return 'None'
   if (typeof value === 'boolean') return value ? 'True' : 'False'
   if (typeof value === 'bigint') return String(value)

@@ -34,7 +34,9 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'oneOf(dyn, list): dyn': (value: unknown, allowed: unknown[]) =>
     allowed.includes(value)
       ? value
-      : refuse(`'${printValue(value)}' has no step: the playbook has steps for ${printJson(allowed)}`),
+      : refuse(
+          `no step handles the value '${printValue(value)}': the playbook has steps only for ${printJson(allowed)}`,
+        ),
   'kindOf(dyn): string': getTypeNameOfValue,
   'label(dyn): string': buildUniqueLoopItemLabel,
   'truthy(dyn): bool': isTruthy,
@@ -153,7 +155,7 @@ function replaceMatches(text: string, pattern: string, replacement: string): str
 /** Returns every match of an RE2 pattern, or the text of its group if it has one. */
 function findMatches(text: string, pattern: string): string[] {
   const matcher = compileRe2(pattern).matcher(text)
-  if (matcher.groupCount() > 1) throw new Error(`the pattern '${pattern}' may have one group at most`)
+  if (matcher.groupCount() > 1) throw new Error(`the pattern '${pattern}' may have at most one capture group`)
   const matches: string[] = []
   while (matcher.find()) matches.push(matcher.group(matcher.groupCount()) ?? '')
   return matches
@@ -196,5 +198,5 @@ function formatStartTime(format: string): string {
   if (/^(?:%[YmdHMSFT]|[-_.:TZ])+$/.test(format))
     return buildStartTimePlaceholder(format.replaceAll(/%./g, directive => TIME_PARTS[directive] ?? ''))
   const help = `use ${Object.keys(TIME_PARTS).join(' ')} and the characters - _ . : T Z`
-  throw new StepError('RB0905', [], `'${format}' is not a format of the start time`, help)
+  throw new StepError('RB0905', [], `'${format}' is not a valid format for the run's start time`, help)
 }

@@ -33,7 +33,7 @@ export function listTextsThatAddCode(result: string, hostTexts: readonly HostTex
 
 export function createOutputAsCodeError(source: string, path: KeyPath): StepError {
   const expression = abbreviateSource(source)
-  const message = `'${expression}' comes from a host or an input, and would run as code at this place in a script`
+  const message = `'${expression}' comes from a host or an input, and the script would execute it as code here`
   const help = `pass it in 'env', as in env: { VALUE: '\${{ ${expression} }}' }, and write "$VALUE" in the script; behind sudo, or without 'env', pass it as an argument`
   return new StepError('RB0968', path, message, help)
 }

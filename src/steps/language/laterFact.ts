@@ -8,9 +8,9 @@ import { playbookFact } from './playbookFacts.ts'
 /** Runs a command from the playbook's `facts:` that must wait for a certain step. It runs during apply, just before its value is used. */
 export const laterFact: Fact = {
   name: LATER_FACT,
-  subject: (_, host) => `what a command under 'facts' says on ${host}`,
+  subject: (_, host) => `the output of a 'facts' command on ${host}`,
   about:
-    "What the playbook's own question with `after` prints, args {name, argv, format, default?}: {facts: {NAME: value}, json}, the value as JSON.",
+    'The output of a command under `facts` that has `after`, args {name, argv, format, default?}: {facts: {NAME: value}, json}, the value as JSON.',
   scope: 'cluster',
   picks: { json: 'cat' },
   probe: args => playbookFact.probe(args),

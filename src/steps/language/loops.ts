@@ -204,12 +204,12 @@ function collectResultsOfLoop(
 ): Results {
   const collect = (name: string, reader: HostName): Data | Error => {
     if (iterations.some(({ itemFrame }) => itemFrame.items.at(-1) === RUNTIME_ITEM)) {
-      const message = `'facts.${name}' is registered in a loop over a runtime value, and is known only inside it`
+      const message = `'facts.${name}' is registered in a loop over a runtime value, so it cannot be used outside that loop`
       return new StepError(
         'RB0921',
         [],
         message,
-        'make the loop a group, and use the value in its later steps',
+        "put 'forEach' on a group of steps, and use the value inside that group",
       )
     }
     const own = iterations.flatMap(({ itemFrame: { scopes, labels }, results }) => {
@@ -343,7 +343,7 @@ function listLoopIterationsAcrossHosts(
           const inner: Scope = { ...scope, item, itemAt: where, hostTextsOfItem }
           const label = buildLoopItemLabel(entry, inner, loopContext)
           if (usedLabels.has(label)) {
-            const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`
+            const message = `two loop items produce the same step name '${[spec.name, ...frame.labels, label].join(' ')}'`
             const help = 'include a value that differs between the items in the step name'
             throw new StepError('RB0931', [], message, help)
           }
@@ -410,7 +410,7 @@ function evaluateLoopItems(
   const list = evaluateExpressionsDeep(forEach, createReaderForScope(scope, context), ['forEach'])
   if (isList(list)) return list.map((item, itemKey) => ({ item, itemKey }))
   if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, itemKey: key }))
-  const message = `'forEach' takes a list or a map, and this is ${describeType(list)}`
+  const message = `'forEach' needs a list or a map, but this is ${describeType(list)}`
   throw new StepError('RB0905', ['forEach'], message, 'as in ${{ vars.users }}')
 }
 

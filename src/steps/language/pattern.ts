@@ -8,7 +8,7 @@ export function compileLinePattern(pattern: string, keyPath: KeyPath): (line: st
     throw invalidValue(
       keyPath,
       `'${abbreviateSource(pattern)}' has a line break, but lines are matched one at a time`,
-      "a 'replace' step matches across lines",
+      "use a 'replace' step to match across lines",
     )
   const compiled = compilePattern(pattern, keyPath)
   return line => compiled.matcher(line).find()

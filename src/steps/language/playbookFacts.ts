@@ -36,7 +36,7 @@ type FactResult = { readonly value: Json } | { readonly exit: number; readonly w
 
 function buildFactCommand(args: Json | undefined): Command {
   const argv = getProperty(args, 'argv')
-  if (!Array.isArray(argv)) throw new Error('a playbook fact needs the argument argv')
+  if (!Array.isArray(argv)) throw new Error("internal error: a 'facts' command has no argv")
   return { argv: argv as readonly string[], ...(argv[3] === READ_OUTPUT_SCRIPT_NAME && { env: RUN_ENV }) }
 }
 
@@ -47,9 +47,9 @@ function didNotFinish({ code, timedOut }: Exit): boolean {
 /** The output of a command under `facts:`. The playbook's author promises that the command is read-only. */
 export const playbookFact: Fact<FactResult> = {
   name: 'step.answer',
-  subject: (_, host) => `what a command under 'facts' says on ${host}`,
+  subject: (_, host) => `the output of a 'facts' command on ${host}`,
   about:
-    "What the playbook's own question prints, args {argv, format}: {value}; {exit, why} if it failed or printed something else than `format` says.",
+    'The output of a command under `facts`, args {argv, format}: {value}; {exit, why} if it failed or its output does not match `format`.',
   scope: 'cluster',
   probe: buildFactCommand,
   parse(result, args, masked = noMasking) {
@@ -62,7 +62,7 @@ export const playbookFact: Fact<FactResult> = {
     }
     const maxChars = getProperty(args, 'isList') ? MAX_LIST_CHARS : MAX_FACT_CHARS
     if (stdout.length > maxChars)
-      return { exit: 0, why: `printed ${stdout.length} characters; ${maxChars} at most` }
+      return { exit: 0, why: `printed ${stdout.length} characters; the limit is ${maxChars}` }
     // Reject a command's output if it contains a secret, because the output is stored in the plan file.
     if (masked(stdout) !== stdout)
       return {
@@ -87,8 +87,8 @@ export const playbookFact: Fact<FactResult> = {
 export const secretPlaybookFact: Fact<{ readonly value: string }> = {
   name: 'step.secretAnswer',
   secret: true,
-  subject: (_, host) => `what a secret command under 'facts' says on ${host}`,
-  about: "What the playbook's own question with `secret: true` prints, args {argv}: {value}. Never stored.",
+  subject: (_, host) => `the output of a secret 'facts' command on ${host}`,
+  about: 'The output of a command under `facts` that has `secret: true`, args {argv}: {value}. Never stored.',
   scope: 'cluster',
   picks: { value: 'cat' },
   probe: buildFactCommand,
@@ -155,14 +155,18 @@ function buildFactQuery(
     const { secret, format, after, default: defaultValue } = spec
     if (secret) return { fact: secretPlaybookFact.name, host, args: { argv: words } }
     if (after === undefined && listStartTimeFormats(JSON.stringify(words)).length > 0)
-      throw invalidValue([], 'this command runs before the start time is known', "give the fact an 'after'")
+      throw invalidValue(
+        [],
+        "this command runs during planning, before the run's start time is known",
+        "add 'after' to the fact, so that it runs after a step",
+      )
     if (after === undefined) return { fact: playbookFact.name, host, args: { argv: words, format } }
     const args = { name, argv: words, format, ...(defaultValue !== undefined && { default: defaultValue }) }
     return { fact: LATER_FACT, host, args }
   } catch (error) {
     if (error instanceof UndecidedError) {
-      const message = 'the command of a fact cannot depend on what the machine is'
-      return new StepError('RB0904', path, message, 'let the command itself find out', path)
+      const message = "a fact's command cannot use 'machine'"
+      return new StepError('RB0904', path, message, 'detect the system in the command itself', path)
     }
     if (!(error instanceof StepError)) throw error
     const where = error.variablePath ?? [...path, ...error.path]
@@ -248,12 +252,13 @@ function resolveFactValue(name: string, query: FactRef, topology: Topology, fact
   if (query.fact === LATER_FACT)
     return new DeferredValue(`facts.${name}`, { fact: query, pick: `facts.${name}` })
   const answer = getKeptAnswer(query, topology) ?? lookUpAnswer<FactResult>(query, facts) ?? undefined
-  if (answer === undefined) return new UndecidedError(`'facts.${name}' is told by ${query.host}`, query)
+  if (answer === undefined)
+    return new UndecidedError(`'facts.${name}' must be read from ${query.host}`, query)
   if ('value' in answer) return answer.value
   if (answer.exit !== 0 && defaultValue !== undefined) return defaultValue
   const message = `'${showCommand(buildFactCommand(query.args))}' ${answer.why.replace(/^(ended with \d+|printed[^:]*)/, `$1 on ${query.host}`)}`
   if (answer.exit === 0) return new StepError('RB0920', [], message, undefined, path)
-  const help = "give the fact a 'default', or see to it that the command works"
+  const help = "give the fact a 'default', or fix the command"
   return new FailedFactError('RB0920', [], message, help, path)
 }
 
@@ -273,13 +278,17 @@ function validateFactSpec(name: string, spec: FactSpec): readonly StepError[] {
   if (after !== undefined && format === 'lines') {
     const help = "delete 'format': a condition or a loop can use lines(facts.NAME)"
     return [
-      invalidKeys([...path, 'format'], `'${name}' is known only after '${after}', and is no list`, help),
+      invalidKeys(
+        [...path, 'format'],
+        `'${name}' is known only after '${after}', so it cannot have 'format: lines'`,
+        help,
+      ),
     ]
   }
   if (secret && (defaultValue !== undefined || format !== 'text')) {
     const key = defaultValue === undefined ? 'format' : 'default'
-    const help = 'it is read just before use, and is a text'
-    return [invalidKeys([...path, key], `a secret fact has no '${key}'`, help)]
+    const help = 'a secret fact is always a string, read just before use'
+    return [invalidKeys([...path, key], `a secret fact cannot have '${key}'`, help)]
   }
   if (defaultValue === undefined || format === 'json') return []
   const isText = (value: Json): boolean => typeof value === 'string'
@@ -287,6 +296,6 @@ function validateFactSpec(name: string, spec: FactSpec): readonly StepError[] {
     format === 'text' ? isText(defaultValue) : Array.isArray(defaultValue) && defaultValue.every(isText)
   if (matchesFormat) return []
   const wanted = format === 'text' ? 'a text' : 'a list of texts'
-  const message = `the default of '${name}' is ${describeType(defaultValue)}, and ${wanted} is wanted`
+  const message = `the default of '${name}' is ${describeType(defaultValue)}, but must be ${wanted}`
   return [invalidValue([...path, 'default'], message, format === 'text' ? 'put it in quotes' : 'as in []')]
 }

@@ -39,7 +39,7 @@ export function splitExpressions(text: Interpolated, path: KeyPath): readonly Te
         'RB0904',
         path,
         `'\${{' without '}}' in '${abbreviateSource(text.slice(open))}'`,
-        'a text that shall contain \'${{\' is written ${{ "${{" }}',
+        'to get a literal \'${{\', write ${{ "${{" }}',
       )
     pieces.push({ expression: text.slice(open + 3, close).trim() })
     position = close + 2
@@ -138,14 +138,24 @@ export function createValueReader(
   const value = (input: Interpolated, path: KeyPath): Value => {
     if (!input.includes('${{')) return input
     if (isSingleExpression(input, path)) {
-      const result = toStringOrDeferredValue(evaluateSingle(input, path), input, path, 'one text is wanted')
+      const result = toStringOrDeferredValue(
+        evaluateSingle(input, path),
+        input,
+        path,
+        'a single string is needed here',
+      )
       return toPlanValue(result)
     }
     const pieces = splitExpressions(input, path)
     const parts = pieces.map(piece => {
       if (typeof piece === 'string') return piece
       const { expression } = piece
-      return toStringOrDeferredValue(evaluate(expression, path), expression, path, 'stands inside a text')
+      return toStringOrDeferredValue(
+        evaluate(expression, path),
+        expression,
+        path,
+        'cannot be inserted into a string',
+      )
     })
     requireSizeWithinLimit(parts, input, path)
     requireSamePaths(pieces, parts, path)
@@ -159,7 +169,9 @@ export function createValueReader(
       const result = isSingleExpression(word, itemPath) ? evaluateSingle(word, itemPath) : undefined
       const items =
         result !== undefined && isList(result)
-          ? result.map(item => toPlanValue(toStringOrDeferredValue(item, word, itemPath, 'texts are wanted')))
+          ? result.map(item =>
+              toPlanValue(toStringOrDeferredValue(item, word, itemPath, 'each item must be a string')),
+            )
           : [value(word, itemPath)]
       for (const item of items)
         if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item))
@@ -198,15 +210,15 @@ export function createValueReader(
         throw new StepError(
           'RB0921',
           path,
-          'a condition cannot use the start time, which the plan does not know',
-          "ask the host's clock with a fact",
+          "a condition cannot use the run's start time, which is unknown during planning",
+          "read the host's clock with a command under 'facts'",
         )
       const result = withDefaultErrorLocation(path, () => language.evaluate(source, scope))
       if (typeof result === 'boolean') return result
       throw new StepError(
         'RB0904',
         path,
-        `'${abbreviateSource(source)}' is no condition: it gives neither true nor false`,
+        `'${abbreviateSource(source)}' is not a condition: it does not evaluate to true or false`,
       )
     },
     deferConditionToRunTime: (source, path) =>
@@ -272,10 +284,10 @@ function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepEr
     return new StepError(
       'RB0921',
       path,
-      `'${showValue(value)}' is known only later, but this value is needed during planning`,
+      `'${showValue(value)}' is known only during the run, but is needed here during planning`,
       path.at(-1) === 'path'
-        ? "a plan names the paths that it changes or deletes: use a fixed path, or a command with the value in 'argv'"
-        : "such a value is allowed in a command's argv, env and stdin, an 'http' request, a file's content, a line, a template's variables, a message, 'assert' and 'when'",
+        ? "a plan must list every path that it changes or deletes: use a fixed path, or a command with the value in 'argv'"
+        : "runtime values are allowed in a command's argv, env and stdin, an 'http' request, a file's content, a line, a template's variables, a message, 'assert' and 'when'",
     )
   return createVisibleSecretError(path)
 }
@@ -322,11 +334,11 @@ export function readValueMap(
     throw new StepError(
       'RB0905',
       path,
-      `this is ${describeType(map)}, and a map is wanted`,
+      `this is ${describeType(map)}, but must be a map`,
       'as in { LANG: C }',
     )
   return mapValues(map, (value, name) =>
-    toPlanValue(toStringOrDeferredValue(value, name, path, 'a text is wanted')),
+    toPlanValue(toStringOrDeferredValue(value, name, path, 'a string is needed here')),
   )
 }
 

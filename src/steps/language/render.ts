@@ -220,7 +220,12 @@ function refuseCapturedSecrets(templates: readonly Template[]): void {
       template.render = function* (context) {
         yield* capture(context)
         if ((context.bottom() as { [name: string]: string })[template.variable]?.includes('\0'))
-          throw new StepError('RB0908', [], 'it captures a secret', 'print the secret where it belongs')
+          throw new StepError(
+            'RB0908',
+            [],
+            'a secret cannot be used inside {% capture %}',
+            'print the secret directly where it is needed',
+          )
       }
     }
     if (template.children !== undefined) refuseCapturedSecrets(toValueSync(template.children(false, true)))
@@ -278,9 +283,7 @@ function getLiquidEngine(): Liquid {
   }
   for (const name of NONDETERMINISTIC_FILTERS) {
     created.registerFilter(name, () => {
-      throw new Error(
-        `'${name}' depends on the clock or on chance, and a plan must come out the same every time`,
-      )
+      throw new Error(`'${name}' depends on the time or is random, but plans must be reproducible`)
     })
   }
   registerTags(created)
@@ -308,14 +311,10 @@ export function renderTemplate(
   machineStandIns?: { readonly [name: string]: DeferredValue },
 ): Value {
   if (template.includes('\0'))
-    throw new StepError('RB0908', path, `template '${file}' is no text: it contains a NUL`)
+    throw new StepError('RB0908', path, `template '${file}' is not a text file: it contains a NUL character`)
   const reservedName = BUILT_IN_NAMES.find(name => Object.hasOwn(variables, name))
   if (reservedName !== undefined)
-    throw new StepError(
-      'RB0908',
-      path,
-      `a variable cannot be called '${reservedName}', which every template has anyhow`,
-    )
+    throw new StepError('RB0908', path, `the variable name '${reservedName}' is reserved in templates`)
   const secrets: DeferredValue[] = []
   const hide = (value: Data, comparableIn?: string): unknown => {
     if (value instanceof DeferredValue) return new SecretPlaceholder(secrets, value, comparableIn)
@@ -345,7 +344,7 @@ export function renderTemplate(
     watchConditions(templates)
     refuseCapturedSecrets(templates)
     if (machine === undefined && /\bmachine\b/.test(template))
-      throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
+      throw new UndecidedError(`template '${file}' needs the system details of ${scope.host.name}`)
     return replacePlaceholdersWithSecrets(
       getLiquidEngine().renderSync(templates, {
         host,

@@ -65,7 +65,7 @@ const leaveUnknown: ReadSecret = reference => new DeferredValue(reference)
 
 function requireMember(value: Json, name: string): Json {
   const member = Array.isArray(value) ? (value as readonly Json[])[Number(name)] : getProperty(value, name)
-  if (member === undefined) throw new Error(`the JSON of a fact has no member '${name}'`)
+  if (member === undefined) throw new Error(`the JSON of a fact has no field '${name}'`)
   return member
 }
 
@@ -81,7 +81,7 @@ export const conditionFact: Fact = {
     return `the condition '${conditions.map(({ when }) => when).join(' && ')}' on ${host}`
   },
   about:
-    'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
+    "Whether all conditions that depend on an earlier step's result are true. Args {all: [{when, seen}]} lists each condition with the values that it reads.",
   scope: 'cluster',
   probe: args => ({
     argv: ['cat'],
@@ -93,7 +93,7 @@ export const conditionFact: Fact = {
 
 export function evaluateCondition(condition: DeferredCondition): boolean {
   const holds = evaluateDeferred(condition)
-  if (typeof holds !== 'boolean') throw new Error(`'${condition.when}' gives neither true nor false`)
+  if (typeof holds !== 'boolean') throw new Error(`'${condition.when}' does not evaluate to true or false`)
   return holds
 }
 
@@ -103,9 +103,9 @@ export function evaluateCondition(condition: DeferredCondition): boolean {
  */
 export const computedFact: Fact = {
   name: COMPUTED_FACT,
-  subject: (_, host) => `a value of a message on ${host}`,
+  subject: (_, host) => `a value for a message on ${host}`,
   about:
-    'The result of an expression that reads what is known only after a step, args {all: [{when, seen}]}: {value}, as a text.',
+    "The result of an expression that depends on an earlier step's result, args {all: [{when, seen}]}: {value}, as a string.",
   scope: 'cluster',
   picks: { value: 'cat' },
   probe: args => conditionFact.probe(args),
@@ -132,7 +132,8 @@ export function evaluateDeferred({ when, seen: inputs }: DeferredCondition): unk
   const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
   const scope = { ...emptyScope, ...inputs } as unknown as Scope
   const { result, doubts } = watchDoubts(() => getUntypedLanguage().withItemVariable.evaluate(when, scope))
-  if (doubts.some(({ about }) => about === 'comparedSecret')) throw new Error(`'${when}' lacks a secret`)
+  if (doubts.some(({ about }) => about === 'comparedSecret'))
+    throw new Error(`'${when}' compares a secret that has not been read`)
   return result
 }
 

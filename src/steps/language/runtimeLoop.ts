@@ -29,7 +29,7 @@ const DEFAULT_MAX_ITEMS = 100
 
 export const itemsFact: Fact = {
   name: 'step.items',
-  subject: (_, host) => `the list of a loop on ${host}`,
+  subject: (_, host) => `the items of a 'forEach' on ${host}`,
   about:
     "The items of a `forEach` over a runtime value, args {all: [{when, seen}]}: the list's expression, then any condition that selects items. {problem} if they cannot be evaluated.",
   scope: 'cluster',
@@ -52,10 +52,10 @@ export const itemsFact: Fact = {
 
 function evaluateItems(expression: DeferredCondition, filter: DeferredCondition | undefined): Json {
   const list = fromCel(withLargeIntegersAsText(evaluateDeferred(expression)), expression.when, []) as Json
-  if (typeof list !== 'object' || list === null) throw new Error('it gives neither a list nor a map')
+  if (typeof list !== 'object' || list === null) throw new Error('the result is neither a list nor a map')
   visitNestedObjects(list, object => {
     if (object instanceof DeferredValue)
-      throw new Error('its items have a secret, which the journal must not keep')
+      throw new Error('the items contain a secret, which must not be stored in the journal')
   })
   const items = isObject(list) ? Object.entries(list).map(([key, value]) => ({ key, value })) : list
   return (items as readonly Json[]).filter(
@@ -75,7 +75,7 @@ export function findRuntimeList(forEach: Json, read: ValueReader): DeferredCondi
       throw new StepError(
         'RB0905',
         ['forEach'],
-        `'forEach' takes a list or a map, and '${source}' is a text`,
+        `'forEach' needs a list or a map, but '${source}' is a text`,
         help,
       )
     }
@@ -137,25 +137,26 @@ function requireLoopableSteps({ spec, groups }: StepEntry, outer: Scope): void {
   const refuse = (problem: string, help: string): never => {
     throw new StepError('RB0921', ['forEach'], `a loop over a runtime value ${problem}`, help)
   }
-  if (outer.loop) refuse('cannot be inside another one', 'let a command print one list of all combinations')
+  if (outer.loop)
+    refuse('cannot be nested in another such loop', 'let a command print one list of all combinations')
   if ([...groups, spec].some(({ cleanup }) => cleanup))
     refuse("cannot be under 'rescue' or 'always'", "pass the list to one command, in its 'stdin'")
   if (groups.some(({ retries }) => retries !== undefined))
     refuse(
       "cannot be in a group with 'retries'",
-      "write 'retries' beside 'forEach', where it counts for each item",
+      "write 'retries' beside 'forEach', where it applies to each item",
     )
   const isQuestion = ({ actions }: StepSpec) =>
     actions.some(({ kind }) => kind === 'pause' || kind === 'manual')
   for (const { spec: step } of [...listGroupEntries([spec]), ...listStepEntries([spec])]) {
     if (step.hosts.length !== spec.hosts.length || (step !== spec && step.atOnce !== undefined))
       refuse(
-        `runs on each host by itself, so '${step.name}' cannot choose its hosts`,
+        `runs separately on each host, so step '${step.name}' cannot select its own hosts`,
         "write 'hosts', 'once' or 'atOnce' beside 'forEach'",
       )
     if (isQuestion(step) && step.hosts.length > 1)
       refuse(
-        `runs on each host by itself, but '${step.name}' is for all hosts`,
+        `runs separately on each host, but step '${step.name}' asks once for all hosts`,
         "use 'confirm', or give the loop one host",
       )
     if (step.onChange !== undefined)

@@ -26,7 +26,10 @@ export function createTooLargeError(path: KeyPath, message: string): StepError {
 
 export function requireSizeWithinLimit<T>(value: T, source: string, path: KeyPath): T {
   if (measureBytes(value) <= MAX_VALUE_MB * 1e6) return value
-  throw createTooLargeError(path, `'${abbreviateSource(source)}' gives more than ${MAX_VALUE_MB} MB`)
+  throw createTooLargeError(
+    path,
+    `the result of '${abbreviateSource(source)}' is larger than ${MAX_VALUE_MB} MB`,
+  )
 }
 
 /** The expression that is being evaluated. CEL passes no context to functions, so they find it here. */
@@ -45,5 +48,5 @@ export function countAgainstItemLimit<T>(value: T): T {
   else if (typeof value === 'string') runningExpression.items += value.length / BYTES_PER_ITEM
   if (runningExpression.items <= MAX_EXPRESSION_ITEMS) return value
   const expression = abbreviateSource(runningExpression.source)
-  throw createTooLargeError([], `'${expression}' goes through more than ${MAX_EXPRESSION_ITEMS} items`)
+  throw createTooLargeError([], `'${expression}' iterates over more than ${MAX_EXPRESSION_ITEMS} items`)
 }

@@ -10,7 +10,7 @@ const createStartTimeError = (): StepError =>
   new StepError(
     'RB0921',
     [],
-    'the plan does not know the start time, so it cannot compare it or compute with it',
+    "the run's start time is unknown during planning, so expressions cannot compare it or compute with it",
     "let a command such as `date` do that, and 'register' its output",
   )
 

@@ -96,7 +96,7 @@ function checkPipes(script: string, report: (problem: string) => void): readonly
   if (!hasPipe && !/\$\(|`/.test(script)) return []
   const { pipelines, substitutionStarts, problems } = findPlacesToCheck(script)
   const spare = findSpareDescriptors(script)
-  const [problem = spare ? undefined : 'it leaves no two file descriptors from 3 to 9 free'] = problems
+  const [problem = spare ? undefined : 'the check needs two unused file descriptors from 3 to 9'] = problems
   if (hasPipe && problem !== undefined) report(problem)
   if (!spare || problem !== undefined || pipelines.length + substitutionStarts.length === 0) return []
   return [
@@ -123,7 +123,7 @@ function findPlacesToCheck(script: string) {
       const [error] = node.errors ?? []
       if (error) problems.push(`${error.message} in line ${script.slice(0, error.pos).split('\n').length}`)
       if (node.source?.includes('|'))
-        problems.push('it has a backslash and a pipe between backticks; write $(…)')
+        problems.push('the script has a backslash and a pipe between backticks; write $(…)')
       if (node.source !== undefined) return
     }
     if (node.type === 'CommandExpansion' && node.script?.source === undefined) {

@@ -20,7 +20,7 @@ export function createUnknownValueError({ reference, value }: DeferredValue): St
     return new StepError(
       'RB0921',
       [],
-      'a secret can only be passed on: it is not known when the plan is made',
+      'a secret is not known during planning, so it can only be passed on unchanged',
       help,
     )
   const message = `'${reference}' is known only during the run, so the plan cannot compute with it`

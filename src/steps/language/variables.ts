@@ -101,7 +101,7 @@ class VariableResolver {
     if (dependents.includes(name)) {
       const [first = '', ...others] = chain.slice(dependents.indexOf(name))
       const message = `'${first}' needs ${others.map(other => `'${other}'`).join(', which needs ')}`
-      throw new StepError('RB0930', [], message, 'give one of them a literal value')
+      throw new StepError('RB0930', [], message, 'give one of these variables a literal value')
     }
     try {
       const value = this.#selectFromVarsFile(this.#raw[name] ?? null, chain)
@@ -129,8 +129,8 @@ class VariableResolver {
         return choice.files[file] ?? this.#selectFromVarsFile(choice.otherwise ?? null, chain)
       tried.push(`'${file}'`)
     }
-    const message = `${this.#baseScope.host.name} needs the variable file ${tried.join(' or ')}, which is not there`
-    const help = 'write that file, or make the entry a list that ends with a default file'
+    const message = `${this.#baseScope.host.name} needs the variable file ${tried.join(' or ')}, which does not exist`
+    const help = 'create that file, or make the entry a list that ends with a default file'
     throw new StepError('RB0925', [], message, help)
   }
 

@@ -48,14 +48,14 @@ steps:\n  - { name: Ask, hosts: h1, command: hostname, register: late }\n`
   }
 
   it.each([
-    ["url: 'https://${{ facts.late }}/a'", 'cannot choose the server'],
-    ["url: 'https://example.com${{ facts.late }}'", 'cannot choose the server'],
-    ["url: '${{ vars.server }}/a'", 'cannot choose the server'],
-    ["url: 'https://example.com:${{ vars.port }}/a'", 'cannot choose the server'],
-    ["url: 'https://192.0.2.${{ vars.next }}/a'", 'cannot choose the server'],
+    ["url: 'https://${{ facts.late }}/a'", 'must not select the server'],
+    ["url: 'https://example.com${{ facts.late }}'", 'must not select the server'],
+    ["url: '${{ vars.server }}/a'", 'must not select the server'],
+    ["url: 'https://example.com:${{ vars.port }}/a'", 'must not select the server'],
+    ["url: 'https://192.0.2.${{ vars.next }}/a'", 'must not select the server'],
     ["url: 'https://a:b@example.com'", 'is no URL'],
     ["url: 'https://example.com', insecure: true", 'always verifies'],
-    ["url: 'https://example.com', json: { a: 1 }", 'a GET request has no body'],
+    ["url: 'https://example.com', json: { a: 1 }", 'a GET request cannot have a body'],
     ["url: 'https://example.com', method: POST", 'for each of its hosts'],
   ])('is refused from the controller with %s', async (keys, message) => {
     const site = await openSite('command: hostname')
@@ -73,7 +73,7 @@ steps:\n  - { name: Ask, hosts: h1, command: hostname, register: late }\n`
     const step = `forEach: ['\${{ vars.cpus }}'], http: { from: controller, url: '${url}' }`
     writeFileSync(join(site.folder, 'own.yml'), withStep(step))
     const { code, text } = await site.type('runbook plan own.yml')
-    expect([code !== 0, text.includes('cannot choose the server')]).toEqual([isRefused, isRefused])
+    expect([code !== 0, text.includes('must not select the server')]).toEqual([isRefused, isRefused])
   })
 
   it.each(['host', 'controller'])(

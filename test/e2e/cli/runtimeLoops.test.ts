@@ -82,7 +82,7 @@ it('refuses a list that has a secret of the playbook', async () => {
   const vars = `vars: { password: '\${{ secret("env:CI_PASSWORD") }}' }`
   const { type } = await open(loop('show: hi').replace('lines(facts.found)', over) + vars)
   const { code, text } = await type('apply loop.yml --yes')
-  expect([code, text]).toEqual([15, expect.stringContaining('its items have a secret')])
+  expect([code, text]).toEqual([15, expect.stringContaining('the items contain a secret')])
 })
 
 it('is rehearsed and exported, except as a shell script', async () => {
@@ -116,14 +116,14 @@ it('refuses what an item could misuse, and what the loop cannot do', async () =>
     [loop("command: { shell: 'echo ${{ item }}' }")]: 'RB0921',
     [loop("file: { path: '/srv/${{ item }}', state: absent }")]: 'RB0921',
     [loop("once: true, http: { from: controller, url: 'https://${{ item.host }}/a' }")]:
-      'cannot choose the server',
+      'must not select the server',
     [loop('command: { argv: [echo, "${{ item + item }}"] }')]: "compute in 'forEach'",
     [loop(CHECK).replace('lines(facts.found)', 'facts.found')]: 'write ${{ lines(facts.found) }}',
-    [loop(`steps: [{ name: Inner, ${OVER}, ${CHECK} }]`)]: 'inside another one',
-    [loop(`steps: [{ name: Inner, hosts: h1, ${CHECK} }]`)]: 'cannot choose its hosts',
-    [loop('pause: Go?')]: 'is for all hosts',
+    [loop(`steps: [{ name: Inner, ${OVER}, ${CHECK} }]`)]: 'nested in another such loop',
+    [loop(`steps: [{ name: Inner, hosts: h1, ${CHECK} }]`)]: 'cannot select its own hosts',
+    [loop('pause: Go?')]: 'asks once for all hosts',
     [`${loop(`${CHECK}, register: out`)}  - { name: Say, show: '\${{ facts.out }}' }`]:
-      'known only inside it',
+      'cannot be used outside that loop',
     [`  - { name: Group, retries: 1, steps: [{ name: Inner, ${OVER}, ${CHECK} }] }`]:
       "in a group with 'retries'",
   }

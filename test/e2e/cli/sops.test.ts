@@ -160,9 +160,9 @@ ${Object.keys(MANY)
   })
 
   it.each([
-    [{ when: 'truthy(vars.debug)', show: 'x' }, {}, 'a secret can only be passed on'],
+    [{ when: 'truthy(vars.debug)', show: 'x' }, {}, 'so it can only be passed on'],
     [{ template: { path: '/etc/x', source: 'if.liquid' } }, {}, 'a secret can only be printed'],
-    [{ when: 'vars.big == 1', show: 'x' }, {}, 'a secret can only be passed on'],
+    [{ when: 'vars.big == 1', show: 'x' }, {}, 'so it can only be passed on'],
     [{ command: { argv: ['echo', '${{ toBase64(vars.db) }}'] } }, {}, 'a secret is not allowed here'],
     [{ show: 'x' }, { varsFiles: [{ text: 'few.yml' }] }, "'text' has a value that SOPS has encrypted"],
     [{ show: 'x' }, { ssh: { password: '${{ vars.user_unencrypted }}' } }, 'is not a secret for h1'],

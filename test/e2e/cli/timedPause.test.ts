@@ -19,5 +19,5 @@ it('waits once for all hosts, without a terminal, and refuses to ask as well', a
   expect(stdout.match(/^\| Rest .*/gm)).toEqual([expect.stringMatching(/\| done \|.*\| [23] ?m/)])
 
   editPlaybook(site, 'seconds:', 'message: Go?, seconds:')
-  expect((await site.type('runbook validate wait.yml')).text).toContain('either asks or waits')
+  expect((await site.type('runbook validate wait.yml')).text).toContain('cannot both ask a question and wait')
 })

@@ -94,7 +94,7 @@ esac`
     expect(see(spec, '$6$a$b')).toBe('other')
     expect(act(spec, 'hunter2')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('a hash is needed') as string,
+      stderr: expect.stringContaining('supply a hash') as string,
     })
     expect(act(spec, '$6$a$b')).toMatchObject({ code: 0 })
     expect(see(spec, '$6$a$b')).toBe('same')

@@ -48,7 +48,7 @@ describe('files that a value names', () => {
     const text = `varsFiles: ["by-\${{ machine.family }}.yml"]\n${step}`
     const { topology } = await check(text, { 'by-debian.yml': files['base.yml'] })
     expect(topology && checkStepsAgainstFacts(topology, machines)).toMatchObject([
-      { code: 'RB0925', message: "r needs the variable file 'by-redhat.yml', which is not there" },
+      { code: 'RB0925', message: "r needs the variable file 'by-redhat.yml', which does not exist" },
     ])
   })
 

@@ -64,7 +64,9 @@ describe('a file that is replaced', () => {
   })
   it('is closed to other users by a secret with a warning', async () => {
     const withSecret = { ...file, content: '${{ secret("env:TOKEN") }}' }
-    expect(await forecast([withSecret], old('0644'))).toContain('goes from mode 0644 to its owner alone')
+    expect(await forecast([withSecret], old('0644'))).toContain(
+      'its mode changes from 0644 to owner-only access',
+    )
     expect(await forecast([withSecret], old('0640'))).toBe('')
     expect(await forecast([{ ...withSecret, mode: '0644' }], old('0644'))).toBe('')
   })
@@ -115,7 +117,10 @@ describe('an upgrade', () => {
       { packages: [fix('containerd.io')] },
       "warning RB1275 'upgrade' leaves out containerd.io 2 (a security fix)",
     ],
-    [{ packages: [], withheld: ['openssl'] }, 'warning RB1275 the security fixes for openssl stay behind'],
+    [
+      { packages: [], withheld: ['openssl'] },
+      'warning RB1275 the security fixes for openssl will not be installed',
+    ],
     [{ packages: [fix('libzypp')], partial: true }, 'warning RB1275 zypper upgrades itself first'],
     [{ packages: [fix('libssl3')], restarts: true }, 'note RB1276 needrestart will restart'],
     [{ error: 'E: Failed to fetch x' }, 'the source that fails on m1: E: Failed to fetch x'],

@@ -164,7 +164,7 @@ describe('facts of a playbook', () => {
       ['b', 'r5'],
     ])
     expect(await listErrors(used.replace('${{ facts.release }}', 'x'), inside('facts.release'))).toEqual([
-      expect.stringContaining("RB0904 'facts.release' is not known here"),
+      expect.stringContaining("RB0904 'facts.release' cannot be used here"),
     ])
     const own = `${facts}steps: [{ name: x, template: { path: /x, source: t.liquid, variables: { facts: mine } } }]\n`
     expect(await contents(own, files, { 't.liquid': '{{ facts }}' })).toEqual([
@@ -177,7 +177,7 @@ describe('facts of a playbook', () => {
     const { topology } = await setUp(release + onChange, {})
     const { selectedEntries: made, undecided } = expandSteps(topology, new Map())
     const [step] = made.flatMap(({ steps }) => steps)
-    expect(undecided[0]).toMatchObject({ host: 'a', why: "'facts.release' is told by a" })
+    expect(undecided[0]).toMatchObject({ host: 'a', why: "'facts.release' must be read from a" })
     expect(step).toMatchObject({
       given: { condition: 'facts.release != vars.release', ask: { fact: 'step.answer', host: 'a' } },
     })
@@ -188,7 +188,7 @@ describe('facts of a playbook', () => {
     expect(forecastPlan(plan, new Map()).map(({ will }) => will)).toEqual(['depend', 'depend'])
     const observed = collectFindings(topology, products, new Map()).filter(({ code }) => code === 'RB0909')
     expect(observed[0]).toMatchObject({
-      message: "'facts.release' is told by a, and that host did not answer",
+      message: "'facts.release' must be read from a, and that host did not answer",
     })
   })
 
@@ -474,11 +474,11 @@ describe('facts of a playbook', () => {
       ],
       [
         known() + using('file: { path: "/x/${{ facts.made }}", content: x }'),
-        "RB0921 '/x/${{ facts.made }}' is known only later",
+        "RB0921 '/x/${{ facts.made }}' is known only during the run",
       ],
       [
         known() + using('forEach: "${{ facts.made }}", file: { path: "/${{ item }}", content: x }'),
-        "RB0905 'forEach' takes a list or a map, and 'facts.made' is a text; write ${{ lines(facts.made) }}",
+        "RB0905 'forEach' needs a list or a map, but 'facts.made' is a text; write ${{ lines(facts.made) }}",
       ],
       [
         known() + using('file: { path: /x, content: "${{ facts.made + vars.release }}" }'),
@@ -486,7 +486,7 @@ describe('facts of a playbook', () => {
       ],
       [
         known(', format: lines') + using('when: "facts.made == []", file: { path: /x, content: x }'),
-        "RB0903 'made' is known only after 'Install', and is no list",
+        "RB0903 'made' is known only after 'Install', so it cannot have 'format: lines'",
       ],
     ])('%s is refused', async (rest, words) => {
       const observed = await listErrors(rest)
@@ -503,37 +503,40 @@ describe('facts of a playbook', () => {
       release + step('when: facts.relase == "x", pause: { message: x }'),
       "RB0904 no fact is called 'relase'; did",
     ],
-    [say('facts.release'), "RB0904 no fact is called 'release'; write it under 'facts'"],
+    [say('facts.release'), "RB0904 no fact is called 'release'; define it under 'facts'"],
     [token + step('command: { argv: [echo, "${{ facts.token }}"] }'), 'RB0906 a secret is not allowed here'],
     [token + step('when: facts.token == "x", pause: { message: x }'), "RB0904 'facts.token == "],
-    ['facts: { a: { argv: [x], shell: y } }\n' + say('1'), "RB0903 a command is either 'argv' or 'shell'"],
-    ['facts: { a: {} }\n' + say('1'), "RB0903 a command is either 'argv' or 'shell'"],
+    [
+      'facts: { a: { argv: [x], shell: y } }\n' + say('1'),
+      "RB0903 a command needs exactly one of 'argv' and 'shell'",
+    ],
+    ['facts: { a: {} }\n' + say('1'), "RB0903 a command needs exactly one of 'argv' and 'shell'"],
     ['facts: { a: { argv: [x], hots: a } }\n' + say('1'), 'hots'],
     ['facts: { a: { argv: [x], host: c } }\n' + say('1'), "RB0201 no host 'c' under 'hosts'"],
     ['facts: { a-b: { argv: [x] } }\n' + say('1'), "RB0907 'a-b' cannot be the name of a fact"],
     [
       'facts: { a: { argv: [x], default: 1 } }\n' + say('1'),
-      "RB0907 the default of 'a' is a number, and a text is wanted",
+      "RB0907 the default of 'a' is a number, but must be a text",
     ],
     [
       'facts: { a: { argv: [x], format: lines, default: x } }\n' + say('1'),
-      "RB0907 the default of 'a' is a text, and a list of texts is wanted",
+      "RB0907 the default of 'a' is a text, but must be a list of texts",
     ],
     [
       'facts: { a: { argv: [x], secret: true, default: x } }\n' + say('1'),
-      "RB0903 a secret fact has no 'default'",
+      "RB0903 a secret fact cannot have 'default'",
     ],
     [
       'facts: { a: { argv: [x], secret: true, format: json } }\n' + say('1'),
-      "RB0903 a secret fact has no 'format'",
+      "RB0903 a secret fact cannot have 'format'",
     ],
     [
       'facts: { a: { argv: ["${{ machine.cpus }}"] } }\n' + say('1'),
-      'RB0904 the command of a fact cannot depend on',
+      "RB0904 a fact's command cannot use 'machine'",
     ],
     [
       'facts: { a: { argv: ["${{ facts.b }}"] }, b: { argv: [x] } }\n' + say('1'),
-      "RB0904 'facts.b' is not known here",
+      "RB0904 'facts.b' cannot be used here",
     ],
     [
       'facts: { a: { argv: ["${{ secret(\'env:X\') }}"] } }\n' + say('1'),

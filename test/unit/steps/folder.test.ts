@@ -141,7 +141,7 @@ describe('a folder beside the playbook', () => {
     expect(expandSteps(topology, new Map()).findings).toMatchObject([
       {
         code: 'RB0916',
-        message: expect.stringMatching(/^'Code' also puts files into \/srv\/site/) as string,
+        message: expect.stringMatching(/^step 'Code' also writes to \/srv\/site/) as string,
       },
     ])
   })
@@ -153,7 +153,7 @@ describe('a folder beside the playbook', () => {
     )
     expect(made.at(-1)?.steps[0]?.run).toEqual([
       {
-        ask: 'By hand on w1: remove from /srv/site what these steps did not put there.',
+        ask: 'By hand on w1: delete the files in /srv/site that these steps did not create.',
         answer: { enum: ['yes'] },
       },
     ])

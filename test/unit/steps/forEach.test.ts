@@ -99,7 +99,7 @@ steps:
     [
       one('forEach: [ops, ops], user: { name: "${{ item }}" }'),
       [
-        "toy.yml:6:53 RB0931 two items give the step 'Account ops'; include a value that differs between the items in the step name",
+        "toy.yml:6:53 RB0931 two loop items produce the same step name 'Account ops'; include a value that differs between the items in the step name",
       ],
     ],
     [
@@ -110,15 +110,17 @@ steps:
     ],
     [
       one('forEach: "${{ host.name }}", user: { name: "${{ item }}" }'),
-      ["toy.yml:6:47 RB0905 'forEach' takes a list or a map, and this is a text; as in ${{ vars.users }}"],
+      ["toy.yml:6:47 RB0905 'forEach' needs a list or a map, but this is a text; as in ${{ vars.users }}"],
     ],
     [
       one('user: { name: "${{ item }}" }'),
-      ["toy.yml:6:52 RB0904 'item' does not fit together: Unknown variable: item; "],
+      ["toy.yml:6:52 RB0904 'item' has a type error: Unknown variable: item; "],
     ],
     [
       one('forEach: [[x]], command: "${{ item[0] }}"').replace('Account', '"A ${{ item[0] }}"'),
-      ["RB0905 '${{ item[0] }}' is a text, and a map is wanted; to run a text, write command: { shell:"],
+      [
+        "RB0905 '${{ item[0] }}' is a text, but must be a map; to run a string as a script, write command: { shell:",
+      ],
     ],
   ])('%s is refused', async (steps, words) => {
     const observed = await told(steps)

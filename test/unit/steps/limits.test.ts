@@ -19,17 +19,17 @@ it.each([
   [
     'a text that doubles',
     chain(40, doubled) + writing('${{ vars.v40 }}'),
-    "vars.v21 }}' gives more than 32 MB",
+    "vars.v21 }}' is larger than 32 MB",
   ],
   [
     'a list that doubles',
     chain(60, before => `'\${{ [${before}, ${before}] }}'`) + writing('${{ toJson(vars.v60) }}'),
-    'gives more than 32 MB',
+    'is larger than 32 MB',
   ],
   [
     'loops within an expression',
     `vars: { n: '\${{ range(0, 3000) }}' }\n${writing('${{ size(vars.n.map(a, vars.n.map(b, vars.n.map(c, 1)))) }}')}`,
-    'goes through more than 5000000 items',
+    'iterates over more than 5000000 items',
   ],
   [
     'a large value in many steps',

@@ -85,10 +85,10 @@ describe('custom steps that are wrong', () => {
       '  - { name: Do it, pause: { message: x } }\n  - { name: Do it, pause: { message: x } }\n',
       "RB0902:11 an earlier step is already called 'Do it'",
     ],
-    ['  - { name: a, file: { path: /x } }\n', "RB0903:10 a file has either 'content' or 'source'"],
+    ['  - { name: a, file: { path: /x } }\n', "RB0903:10 a file needs exactly one of 'content' and 'source'"],
     [
       '  - { name: a, when: host.nam == "x", pause: { message: x } }\n',
-      'RB0904:10 \'host.nam == "x"\' does not fit together: No such key: nam',
+      'RB0904:10 \'host.nam == "x"\' has a type error: No such key: nam',
     ],
     [
       '  - { name: a, when: host.name, pause: { message: x } }\n',
@@ -100,11 +100,11 @@ describe('custom steps that are wrong', () => {
     ],
     [
       '  - { name: a, file: { path: /x, content: "${{ vars.prt }}" } }\n',
-      "RB0904:10 'vars.prt' does not fit together: No such key: prt",
+      "RB0904:10 'vars.prt' has a type error: No such key: prt",
     ],
     [
       '  - { name: a, file: { path: /x, content: "${{ host.site }}" } }\n',
-      "RB0905:10 'host.site' (string) gives nothing on d1",
+      "RB0905:10 'host.site' (string) cannot be evaluated on d1",
     ],
     [
       '  - { name: a, command: { argv: [x, "${{ secret(\'env:P\') }}"], creates: /x } }\n',

@@ -24,7 +24,7 @@ describe('a file whose source has an expression in its name', () => {
 
   it('is reported by its resolved name for the host whose file is missing', async () => {
     expect(await told(step('${{ host.name }}.pem'), { 'a.pem': 'one\n' })).toEqual([
-      expect.stringMatching(/toy\.yml:6:\d+ RB0903 file 'b\.pem' is not there; paths are relative/),
+      expect.stringMatching(/toy\.yml:6:\d+ RB0903 file 'b\.pem' does not exist; paths are relative/),
     ])
   })
 

@@ -134,7 +134,7 @@ steps: [{ name: x, file: { path: /x, content: "\${{ vars.key }}" } }, { name: y,
     [
       'steps: [{ uses: a.yml }]\n',
       { 'a.yml': 'steps:\n  - name: x\n    file: { path: /x, content: "${{ vars.secret }}" }\n' },
-      ["a.yml:3:32 RB0905 'vars.secret' (dyn) gives nothing on a: No such key: secret"],
+      ["a.yml:3:32 RB0905 'vars.secret' (dyn) cannot be evaluated on a: No such key: secret"],
     ],
     [
       'steps: [{ hosts: [a], pause: { message: x } }]\n',

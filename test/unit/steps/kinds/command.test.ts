@@ -78,7 +78,7 @@ describe('a command', () => {
 
   it('is one of argv and shell', () => {
     expect(wrong(command({}))).toMatchObject([
-      expect.stringContaining("RB0903 steps.0.command: a command is either 'argv' or 'shell'"),
+      expect.stringContaining("RB0903 steps.0.command: a command needs exactly one of 'argv' and 'shell'"),
     ])
     expect(wrong(command({ argv: ['a'], shell: 'a' }))).toHaveLength(1)
     expect(wrong(command({ argv: ['a'], goal: {} }))).toMatchObject([
@@ -149,7 +149,7 @@ describe('a command', () => {
 
   it.each(['rb_job', 'A-B'])('cannot have %s in its environment', name => {
     expect(wrong(command({ argv: ['a'], env: { [name]: 'x' } }))).toEqual([
-      expect.stringContaining(`'${name}' cannot be a variable of the environment`),
+      expect.stringContaining(`'${name}' is not a valid environment variable name`),
     ])
   })
 

@@ -57,12 +57,12 @@ describe('a command at set times', () => {
   })
 
   it.each([
-    ['61 25 * * *', "the minute is '61', and may be 0-59"],
-    ['0 24 * * *', "the hour is '24', and may be 0-23"],
-    ['0 0 0 * *', "the day of the month is '0', and may be 1-31"],
-    ['0 0 * 1,13 *', "the month is '1,13', and may be 1-12 or jan, feb, mar,"],
+    ['61 25 * * *', "the minute is '61', but must be 0-59"],
+    ['0 24 * * *', "the hour is '24', but must be 0-23"],
+    ['0 0 0 * *', "the day of the month is '0', but must be 1-31"],
+    ['0 0 * 1,13 *', "the month is '1,13', but must be 1-12 or jan, feb, mar,"],
     ['0 0 * sun *', "the month is 'sun'"],
-    ['0 0 * * 1-8', "the weekday is '1-8', and may be 0-7 or sun, mon,"],
+    ['0 0 * * 1-8', "the weekday is '1-8', but must be 0-7 or sun, mon,"],
     ['0 0 * * sat-sun', "the weekday is 'sat-sun'"],
     ['0 0 * * monday', "the weekday is 'monday'"],
     ['*/0 * * * *', "the minute is '*/0'"],

@@ -66,7 +66,7 @@ describe('a file', () => {
 
   it('is refused where it cannot be meant', () => {
     expect(wrong(file({}))).toMatchObject([
-      expect.stringContaining("RB0903 steps.0.file: a file has either 'content' or 'source'"),
+      expect.stringContaining("RB0903 steps.0.file: a file needs exactly one of 'content' and 'source'"),
     ])
     expect(wrong(file({ content: 'x', mode: '0999' }))).toMatchObject([
       expect.stringContaining('RB0907 steps.0.file.mode'),

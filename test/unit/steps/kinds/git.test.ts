@@ -69,7 +69,7 @@ describe('a checkout', () => {
     expect(see(checkout('v-two'))).toBe('other')
     expect(act(checkout('v-one'))).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('in no commit') as string,
+      stderr: expect.stringContaining('uncommitted changes') as string,
     })
     expect(readFileSync(`${root}/srv/app/file`, 'utf8')).toBe('mine')
     rmSync(`${root}/srv`, { recursive: true })
@@ -125,7 +125,7 @@ describe('a checkout', () => {
     ])
     expect(asked(follow('master', { url: `${root}/nothing` })).answer).toBeUndefined()
     expect(wrong(follow('master', { version: 'v1' }))).toEqual([
-      "RB0903 steps.0.git: a checkout has either 'version' or 'branch'",
+      "RB0903 steps.0.git: a checkout needs exactly one of 'version' and 'branch'",
     ])
   })
 

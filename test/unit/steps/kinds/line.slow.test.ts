@@ -168,7 +168,7 @@ describe('lines of a file', () => {
     const validate = { argv: ['grep', '-q', 'b', '${{ file }}'] }
     expect(edit(line('c', { validate }))).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('stays as it was') as string,
+      stderr: expect.stringContaining('was not changed') as string,
     })
     expect(now()).toBe('a\n')
     expect(readdirSync(folder).filter(name => name.startsWith('.'))).toEqual([])

@@ -78,7 +78,9 @@ describe('a mount', () => {
     expect(wrong(mount({ options: 'a b' }))).toMatchObject([
       expect.stringContaining('RB0907 steps.0.mount.options'),
     ])
-    expect(wrong(mount({ path: '/' }))).toMatchObject([expect.stringContaining('cannot be mounted on')])
+    expect(wrong(mount({ path: '/' }))).toMatchObject([
+      expect.stringContaining('is not allowed as a mount point'),
+    ])
   })
 
   it('comes and goes once, and other lines of the table stay', async () => {
@@ -166,7 +168,7 @@ describe('a mount', () => {
     const { run } = await createSetup(topologyOf([step(mount())]), setup.simulation).apply()
     expect([...run.steps.values()][0]?.failure).toMatchObject({
       why: 'exit',
-      lastLines: ['/mnt/data is the mount of old:/x already; unmount that first'],
+      lastLines: ['/mnt/data already has old:/x mounted; unmount it first'],
     })
   })
 })

@@ -66,7 +66,7 @@ it.each(['rw,soft,lookupcache=positive', 'rw'])('fails when a remount cannot app
 it('refuses to mount over another source', () => {
   const { code, stderr, fstab } = runScript(true, 'other:/x', 'nfs', 'rw')
   expect([code, fstab]).toEqual([1, fstabWith('rw,soft')])
-  expect(stderr).toContain('unmount that first')
+  expect(stderr).toContain('unmount it first')
 })
 
 it('unmounts and removes only its own line', () => {

@@ -94,7 +94,7 @@ describe('packages', () => {
 
   it('tell the real name of a virtual package', () => {
     const { code, stderr } = runWithApt('libx1', "[ $# = 2 ] && echo 'installed libx1t64 liby, libx1 (= 1)'")
-    expect([code, stderr]).toEqual([1, expect.stringContaining('which the package libx1t64 provides')])
+    expect([code, stderr]).toEqual([1, expect.stringContaining('Its provider libx1t64 is now installed')])
   })
 
   it('go alone: only those that are there, and not with what needs them', () => {

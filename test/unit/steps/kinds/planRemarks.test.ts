@@ -26,7 +26,7 @@ it.each([
   ['echo "Inst nginx (1.22 Debian:12 [amd64])"', ''],
   [
     `echo "Note, selecting 'nginx-core' instead of 'nginx'"`,
-    'will fail: nginx is a virtual name, so write nginx-core, which provides it',
+    'will fail: nginx is a virtual package; write its provider nginx-core instead',
   ],
   ['exit 100', 'additional packages are known only when the step runs'],
 ])('names the packages that come along: %s', (apt, note) => {

@@ -49,17 +49,17 @@ describe('a changed unit file', () => {
 })
 
 it.each([
-  [toSteps('service: { name: app, timeoutSeconds: 5 }'), "goes with 'state: completed'"],
-  [toSteps(`when: 'startTime() > "2027"', show: x`), 'a condition cannot use the start time'],
+  [toSteps('service: { name: app, timeoutSeconds: 5 }'), "needs 'state: completed'"],
+  [toSteps(`when: 'startTime() > "2027"', show: x`), "a condition cannot use the run's start time"],
   [toSteps('file: { path: /tmp/*, state: absent }'), 'is not expanded'],
-  [toSteps(`command: 'a \${{ startTime("%s") }}'`), 'is not a format of the start time'],
+  [toSteps(`command: 'a \${{ startTime("%s") }}'`), "is not a valid format for the run's start time"],
   [
     toSteps(`file: { path: '/srv/a-\${{ startTime("%F") }}', state: absent }`),
     'cannot tell whether this step deletes',
   ],
   [
     `facts: { a: { shell: 'ls \${{ startTime() }}' } }\n${toSteps('show: x')}`,
-    'before the start time is known',
+    "before the run's start time is known",
   ],
 ])('objects to %s', async (playbook, message) => {
   expect(await told(playbook)).toContainEqual(expect.stringContaining(message))
@@ -79,7 +79,7 @@ describe('the start time in an expression', () => {
     'int(startTime("%H"))',
     'timestamp(startTime("%FT%TZ")) + duration("30m")',
   ])('refuses %s', async expression => {
-    expect(await show(expression)).toContainEqual(expect.stringMatching(/RB0921.*the start time/))
+    expect(await show(expression)).toContainEqual(expect.stringMatching(/RB0921.*the run's start time/))
   })
 
   it.each([

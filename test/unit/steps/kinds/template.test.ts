@@ -44,7 +44,7 @@ describe('a template', () => {
       ),
     ])
     expect(wrong(template('x', { variables: { host: 'x' } }))).toMatchObject([
-      expect.stringContaining("cannot be called 'host'"),
+      expect.stringContaining("the variable name 'host' is reserved"),
     ])
   })
 

@@ -99,7 +99,9 @@ esac`,
     expect(made(chrony).goal.at(-1)).toMatchObject({ args: { name: 'systemd-timesyncd' }, is: null })
     expect(recordCommands(chrony)).toEqual(['install chrony tzdata systemd-timesyncd-'])
     writeFileSync(`${root}/also`, 'Remv docker-ee:amd64 [19.03]\n')
-    expect(recordCommands(chrony)).toEqual([expect.stringContaining('docker-ee would have to go too')])
+    expect(recordCommands(chrony)).toEqual([
+      expect.stringContaining('docker-ee would have to be removed too'),
+    ])
   })
 
   it('are read from yum, which wraps long rows and exits with 100', () => {
@@ -137,7 +139,7 @@ exit 100`
   })
 
   it('are refused where it cannot be meant', () => {
-    expect(wrong(packages({}))).toMatchObject([expect.stringContaining('no package is named')])
+    expect(wrong(packages({}))).toMatchObject([expect.stringContaining('the step lists no packages')])
     expect(wrong(packages({ names: ['a'], upgrade: 'all' }))).toMatchObject([
       expect.stringContaining('stands alone'),
     ])

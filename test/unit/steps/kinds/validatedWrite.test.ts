@@ -42,7 +42,7 @@ describe('a file that is tested before it counts', () => {
     writeFileSync(path, 'old\n')
     expect(run(file('bad\n'))).toMatchObject({
       code: 1,
-      stderr: 'the old file stays as it was: grep refuses the new text\n',
+      stderr: 'the file was not changed: grep rejected the new content\n',
     })
     expect([readFileSync(path, 'utf8'), existsSync(part)]).toEqual(['old\n', false])
     expect(run(file('good\n', { mode: '0640' }))).toMatchObject({ code: 0, stderr: '' })

@@ -68,7 +68,7 @@ describe('waiting', () => {
       expect.stringContaining('no URL'),
     ])
     expect(wrong(wait({ command: { argv: ['x'] }, address: 'x' }))).toMatchObject([
-      expect.stringContaining("goes with a 'port'"),
+      expect.stringContaining("can only be used with 'port'"),
     ])
   })
 

@@ -38,7 +38,7 @@ describe('expressions', () => {
     ['machine.cpu > 1', 'No such key: cpu'],
     ['vars.unknown', 'No such key: unknown'],
     ['fact.x', 'Unknown variable: fact'],
-    ['1 +', 'no expression'],
+    ['1 +', 'not a valid expression'],
     ['', 'empty'],
     ['now()', 'no matching overload'],
     ['"a" + secret("env:X")', 'no such overload: string + Secret'],
@@ -46,7 +46,7 @@ describe('expressions', () => {
     ['secret("env:X") == secret("env:X")', 'no such overload'],
     ['secret("env:X").reference', 'No such key'],
     ['host.constructor', 'No such key'],
-    [`"${'x'.repeat(3_000)}"`, 'at most'],
+    [`"${'x'.repeat(3_000)}"`, 'the limit is'],
   ])('%s is refused before it runs', (source, why) => {
     expect(() => createLanguage(vars).typeOf(source)).toThrow(why)
     expect(() => createLanguage(vars).typeOf(source)).toThrow(StepError)
@@ -54,11 +54,11 @@ describe('expressions', () => {
 
   it.each([
     ['host.site == "x"', 'No such key'],
-    ['vars.names[7]', 'gives nothing on m1'],
+    ['vars.names[7]', 'cannot be evaluated on m1'],
     ['secret("hunter2")', 'not the secret itself'],
-    ['host', 'gives no text'],
+    ['host', 'does not evaluate to a string'],
     ['"a\\x00b"', 'NUL character'],
-    ['timestamp("2026-01-01T00:00:00Z")', 'gives no text'],
+    ['timestamp("2026-01-01T00:00:00Z")', 'does not evaluate to a string'],
   ])('%s fails on the host, and says so', (source, why) => {
     expect(() => evaluate(source)).toThrow(why)
   })

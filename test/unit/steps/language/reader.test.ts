@@ -52,6 +52,6 @@ describe('words', () => {
     expect(() => read().text('${{ vars.names }}', [])).toThrow('is a list')
     expect(() => read().text('x ${{ vars.names }}', [])).toThrow('is a list')
     expect(() => read().number('${{ host.name }}', [])).toThrow('not a whole number')
-    expect(() => read().condition('vars.port', ['when'])).toThrow('neither true nor false')
+    expect(() => read().condition('vars.port', ['when'])).toThrow('does not evaluate to true or false')
   })
 })

@@ -118,7 +118,7 @@ describe('values in steps', () => {
     ],
     [
       'vars: { base: "${{ vars.dta }}", data: 1 }',
-      ["toy.yml:6:15 RB0905 'vars.dta' (dyn) gives nothing on b: No such key: dta"],
+      ["toy.yml:6:15 RB0905 'vars.dta' (dyn) cannot be evaluated on b: No such key: dta"],
     ],
   ])('%s is told where it stands', async (vars, words) => {
     expect(await listDiagnostics(`${vars}\n${use}`)).toEqual(words)

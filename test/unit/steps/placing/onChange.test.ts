@@ -248,7 +248,7 @@ describe('onChange', () => {
 
   it('is refused with what would help', () => {
     expect(wrong([step(service())])).toEqual([
-      "RB0903 steps.0.service.state: 'restarted' without 'onChange' would run on every apply: name the steps after which it is due, under 'onChange'; or, if every run is meant, give the playbook 'procedure: true'",
+      "RB0903 steps.0.service.state: 'restarted' without 'onChange' would run on every apply: list the steps that trigger it under 'onChange'; or, to run it every time, give the playbook 'procedure: true'",
     ])
     expect(wrong([servers(), restart({ onChange: ['Its servrs'] })])).toEqual([
       "RB0917 steps.1.onChange.0: no step before this one is called 'Its servrs': did you mean 'Its servers'?",
