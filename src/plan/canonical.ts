@@ -37,7 +37,7 @@ function quoteJson(text: string): string {
 }
 
 function createNotJsonError(value: unknown): TypeError {
-  return new TypeError(`not JSON, so it has no canonical form: ${String(value)}`)
+  return new TypeError(`cannot serialize a value that is not JSON: ${String(value)}`)
 }
 
 export function digest(value: Json | object): Digest {

@@ -11,7 +11,7 @@ export interface FactChange {
   readonly question: string
   /** Dotted path of the changed field within the query's result, or '' if the whole result changed. */
   readonly at: string
-  /** The old value as JSON. The text 'nothing' stands for null, and 'could not be told' for an unknown value. */
+  /** The old value as JSON. The text 'nothing' stands for null, and 'unknown' for an unknown value. */
   readonly was: string
   readonly is: string
 }
@@ -60,6 +60,6 @@ function diffValues(
 }
 
 function formatAnswer(value: Json | undefined): { readonly whole: string; readonly shown: string } {
-  const whole = value === undefined ? 'could not be told' : value === null ? 'nothing' : canonicalJson(value)
+  const whole = value === undefined ? 'unknown' : value === null ? 'nothing' : canonicalJson(value)
   return { whole, shown: whole.length <= MAX_SHOWN_CHARS ? whole : `${whole.slice(0, MAX_SHOWN_CHARS)}...` }
 }

@@ -1,5 +1,5 @@
 export const HIDDEN_SPACE_HELP =
-  'a no-break or invisible space stands in this line, as in text copied from a web page: type it anew'
+  'this line has a no-break or invisible space, as is common in text copied from a web page: retype the line'
 
 /** True if the line that contains the offset `start` has a no-break or invisible space. */
 export function hasHiddenSpace(text: string, start: number): boolean {

@@ -15,11 +15,11 @@ export function sortByDependencies(steps: readonly Step[]): readonly Step[] {
   const visiting = new Set<StepId>()
   const visit = (step: Step): void => {
     if (done.has(step.id)) return
-    if (visiting.has(step.id)) throw new Error(`needs go in a circle: ${[...visiting, step.id].join(' → ')}`)
+    if (visiting.has(step.id)) throw new Error(`the steps have a circular dependency: ${[...visiting, step.id].join(' → ')}`)
     visiting.add(step.id)
     for (const need of step.needs) {
       const needed = byId.get(need)
-      if (!needed) throw new Error(`${step.id} needs ${need}, which is no step`)
+      if (!needed) throw new Error(`${step.id} needs ${need}, but the plan has no such step`)
       visit(needed)
     }
     visiting.delete(step.id)

@@ -44,6 +44,6 @@ export function summarizeRehearsal(result: RehearsalResult): string {
     ...(result.taken === undefined
       ? []
       : [`${result.taken} steps with your own commands assumed to succeed`]),
-    ...(result.inDoubt === 0 ? [] : [`${result.inDoubt} left for a person to judge`]),
+    ...(result.inDoubt === 0 ? [] : [`${result.inDoubt} would need an operator's decision`]),
   ].join(', ')
 }

@@ -104,14 +104,14 @@ export function readSavedPlan(text: string): SavedPlan {
     typeof parsed.facts === 'object'
   if (!isComplete) throw new InvalidSavedPlanError('parts of it are missing')
   if (digest(parsed.plan) !== parsed.digest)
-    throw new InvalidSavedPlanError('its plan was changed after it was made: the digest does not fit')
+    throw new InvalidSavedPlanError('its steps were modified after it was saved: the checksum does not match')
   if (digest(parsed.facts) !== parsed.plan.from.facts)
     throw new InvalidSavedPlanError(
-      'what the plan was made from was changed afterwards: the digest does not fit',
+      'its record of the hosts was modified after it was saved: the checksum does not match',
     )
   const hostDigests = digestFactsPerHost(new Map(Object.entries(parsed.facts)))
   if (canonicalJson(hostDigests) !== canonicalJson(parsed.perHost))
-    throw new InvalidSavedPlanError('the digests of its hosts were changed afterwards')
+    throw new InvalidSavedPlanError('its checksums of the hosts were modified after it was saved')
   return parsed
 }
 

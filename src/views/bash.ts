@@ -40,7 +40,7 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     BASH_HEAD,
     ...(pending.some(step => step.run.some(isConfirmation)) ? [CONFIRM_FUNCTION] : []),
     '',
-    "# host  user@address  port  jump host  how commands become root's",
+    "# host  user@address  port  jump host  sudo mode",
     ...Object.values(hosts).map(host => renderHostLine(host, script)),
     ...[...script.files].map(([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`),
     ...(pending.some(({ cleanup }) => cleanup) ? [NO_CLEANUP_WARNING] : []),
@@ -112,12 +112,12 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
       .filter(isConfirmation)
       .map(({ ask }) => `confirm ${quote(escapeForDisplay(ask))} || return 0`),
     ...requires.map(check =>
-      orStop(renderManualCheck(check, ASK_FOR_PRECONDITION, script), `${step.id} may not begin`),
+      orStop(renderManualCheck(check, ASK_FOR_PRECONDITION, script), `a precondition of ${step.id} is not met`),
     ),
-    ...(step.risk === 'irreversible' ? [`agree ${quote(`Nothing undoes this: ${step.title}.`)}`] : []),
+    ...(step.risk === 'irreversible' ? [`agree ${quote(`This cannot be undone: ${step.title}.`)}`] : []),
     ...step.run.filter((op): boolean => !isConfirmation(op)).flatMap(op => renderOperation(op, step, script)),
     ...goal.map(check =>
-      orStop(renderManualCheck(check, askUntilTrue(step), script), `${step.id} did not reach its goal`),
+      orStop(renderManualCheck(check, askUntilTrue(step), script), `${step.id} ran, but its result is not as planned`),
     ),
   ]
   return [
@@ -126,7 +126,7 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
     `step_${number}() {`,
     ...body.map(line => `  ${line}`),
     '}',
-    step.cleanup?.part === 'rescue' ? `# step_${number} is a rescue, for use by hand` : `step_${number}`,
+    step.cleanup?.part === 'rescue' ? `# step_${number} is a rescue step: call it by hand after a failure` : `step_${number}`,
   ]
 }
 
@@ -139,7 +139,7 @@ function renderOperation(op: Op, step: Step, script: ScriptScope): readonly stri
   if ('await' in op) {
     const questions = op.await.map(check => renderManualCheck(check, askUntilTrue(op), script))
     const conditions = op.anyOne ? [questions.join(' || ')] : questions
-    return conditions.map(condition => orStop(condition, `${step.id}: it did not come true in time`))
+    return conditions.map(condition => orStop(condition, `${step.id}: timed out waiting for a condition`))
   }
   // Bash cannot reach the backup store or hold large files in variables, so the operator does such transfers by hand.
   if ('store' in op || 'send' in op || 'relay' in op || 'copy' in op)
@@ -181,7 +181,7 @@ function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): re
   values.forEach(visit)
   return [...lookups].flatMap(([name, { fact, pick }]) => {
     const definition = script.facts.get(fact.fact)
-    if (definition === undefined) return [renderAbort(`no question is called ${fact.fact}`)]
+    if (definition === undefined) return [renderAbort(`unknown host query ${fact.fact}`)]
     const filter = definition.picks?.[pick] ?? ''
     const emptyIfSays = definition.emptyIfSays === undefined ? '' : ` ${quote(definition.emptyIfSays)}`
     return [

@@ -9,14 +9,14 @@ words=() vars=() input=''
 host() { target[$1]=$2 port[$1]=$3 jump[$1]=$4 root[$1]=$5 rootpw[$1]=${'$'}{6-}; }
 title() { printf '\n== %s\n' "$1"; }
 stop() { printf 'STOP: %s\n' "$1" >&2; exit 1; }
-agree() { local said; read -r -p "$1 Type yes to go on: " said </dev/tty && [ "$said" = yes ] || stop 'not agreed to'; }
+agree() { local said; read -r -p "$1 Type yes to go on: " said </dev/tty && [ "$said" = yes ] || stop 'not confirmed'; }
 q() { local w; for w in "$@"; do printf "'%s' " "${'$'}{w//\'/\'\\\'\'}"; done; }
 json() { local s=${'$'}{1//\\/\\\\}; s=${'$'}{s//\"/\\\"}; s=${'$'}{s//${'$'}'\n'/\\n}; s=${'$'}{s//${'$'}'\t'/\\t}; s=${'$'}{s//${'$'}'\r'/\\r}; printf '"%s"' "$s"; }
 as_url() { local LC_ALL=C s=$1 c; while [ -n "$s" ]; do c=${'$'}{s:0:1} s=${'$'}{s:1}; case $c in [A-Za-z0-9._~-]) printf %s "$c" ;; *) printf %%%02X "'$c" ;; esac; done; }
 as_base64() { printf %s "$1" | base64 | tr -d '\n'; }
 as_shell() { local s; s=$(q "$1"); case $1 in '' | *[!A-Za-z0-9_@%+=:,./-]*) printf %s "${'$'}{s% }" ;; *) printf %s "$1" ;; esac; }
 pinned() { # NAME FILE SHA256: the file the plan was made with, or none
-  [ "$(sha256sum < "$2" | cut -d' ' -f1)" = "$3" ] || stop "$2 is not the file the plan was made with"
+  [ "$(sha256sum < "$2" | cut -d' ' -f1)" = "$3" ] || stop "$2 has changed since the plan was made"
   local text; text=$(cat "$2"; printf .); printf -v "$1" %s "${'$'}{text%.}"
 }
 reach() { # HOST COMMAND: runs it there as root; standard input goes along
@@ -51,9 +51,9 @@ put() { # HOST PATH MODE: writes input as a whole file
 judge() { # held|needs|until HOST SECONDS WHAT: shows what words say until a person sees that it is so
   local said end=$((SECONDS + $3))
   while :; do
-    printf -- '-- %s: is it so that %s?\n' "$2" "$4"
+    printf -- '-- %s: does the output below show that %s?\n' "$2" "$4"
     call "$2" 30 2>&1 | head -c 4000; printf '(exit %s)' "${'$'}{PIPESTATUS[0]}"
-    read -r -p $'\n[y: yes, n: no, Enter: ask again] ' said </dev/tty || stop 'nobody is there to judge'
+    read -r -p $'\n[y: yes, n: no, Enter: ask again] ' said </dev/tty || stop 'there is no terminal to ask for confirmation'
     case $said in y) return 0 ;; n) return 1 ;; esac
     if [ "$1" != held ] && ((SECONDS > end + 600)); then return 1; fi
     [ "$1" = held ] || sleep 2
@@ -63,7 +63,7 @@ late() { # NAME HOST WHAT secret|open FILTER [EMPTY-IF-SAYS]: a value that is kn
   local text
   if [ -n "${'$'}{6-}" ] && [[ $(call "$2" 30 2>&1) == *"$6"* ]]; then printf -v "$1" %s ''; return; fi
   if [ -n "$5" ]; then
-    text=$(call "$2" 30 | sh -c "$5") || stop "$3 could not be told on $2"
+    text=$(call "$2" 30 | sh -c "$5") || stop "$3 could not be read on $2"
   else
     [ "$4" = secret ] || call "$2" 30
     if [ "$4" = secret ]; then read -rs -p "Value of $3 on $2: " text </dev/tty; else read -r -p "Value of $3 on $2: " text </dev/tty; fi
@@ -78,5 +78,5 @@ export const CONFIRM_FUNCTION = `confirm() {
   while read -r -p "$1 (yes / skip / stop) " said </dev/tty; do
     case $said in y | yes) return 0 ;; skip) return 1 ;; stop) break ;; esac
   done
-  stop 'not agreed to'
+  stop 'not confirmed'
 }`

@@ -28,7 +28,7 @@ export function renderPlanDiffMarkdown(diff: PlanDifference): string {
   const { added, removed, changed, unchanged, inputs } = diff
   return [
     `#### Plan \`${diff.from.slice(0, 12)}\` → \`${diff.to.slice(0, 12)}\`: ${formatChangeCounts(diff)}, ${unchanged} the same`,
-    ...(inputs.length === 0 ? [] : ['', `Beside the steps: ${inputs.join(', ')}.`]),
+    ...(inputs.length === 0 ? [] : ['', `Other differences: ${inputs.join(', ')}.`]),
     '',
     ...removed.map(id => `- removed \`${id}\``),
     ...added.map(id => `- added \`${id}\``),

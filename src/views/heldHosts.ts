@@ -24,8 +24,8 @@ export function explainHeldHosts(failed: Step, failure: Failure, plan: Plan, run
   if (!first) return []
   const hosts = joinFirstNames([...new Set(held.map(({ step }) => step.host))], MAX_HOSTS_NAMED)
   return [
-    `held: ${hosts} could not continue, because the next step (${first.step.id}) waits until the one before it has ended on all hosts`,
-    "help: if the failed step depends on that, put the steps into a group with 'lockstep: never', so that each host goes at its own pace",
+    `held: ${hosts} could not continue, because the next step (${first.step.id}) waits until the previous step has ended on all hosts`,
+    "help: if the failed step needs those hosts to continue, put the steps into a group with 'lockstep: never', so that each host goes at its own pace",
   ]
 }
 

@@ -31,7 +31,7 @@ export function renderPlanHtml(rawReport: PlanReport, playbook: string): string 
   const sections = [
     renderFindings(report),
     renderEntries('Changes', changes, report, programs),
-    renderEntries('Checked on the way', checks, report, programs),
+    renderEntries('Checks during the run', checks, report, programs),
     renderFactCommands(report),
     ...describeDeferredHandlers(report).map(line => `<p>${escapeHtml(line)}</p>`),
     renderQuorumTimeline(report),
@@ -149,7 +149,7 @@ function renderQuorumTimeline(report: PlanReport): string {
     body,
     'steps',
   )
-  const legend = 'Members up / members (how many more can be lost; "low": while the step runs).'
+  const legend = 'Each cell shows members up/total, and (how many more may fail). "low" is the number up during the step.'
   return renderSection('Quorum timeline', `${table}<p class="dim">${legend}</p>`)
 }
 

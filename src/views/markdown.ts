@@ -227,7 +227,7 @@ function renderQuorumTimeline(report: PlanReport): readonly string[] {
       ]),
     ),
     '',
-    'Members up / members (how many more can be lost; "low": while the step runs).',
+    'Each cell shows members up/total, and (how many more may fail). "low" is the number up during the step.',
   ]
 }
 
@@ -247,7 +247,7 @@ function renderChangesSinceLastPush(
   return [
     title,
     `${listIds('+', diff.added, 'added')} · ${listIds('~', changed, 'changed')} · ${listIds('–', diff.removed, 'removed')}`,
-    ...(diff.inputs.length === 0 ? [] : [`Beside the steps: ${diff.inputs.join(', ')}.`]),
+    ...(diff.inputs.length === 0 ? [] : [`Other differences: ${diff.inputs.join(', ')}.`]),
   ]
 }
 

@@ -125,7 +125,7 @@ function buildOutlineEntries(report: PlanReport, groups: readonly StepGroup[]): 
       risk: rateRisk(group.steps[0], report.describer),
       remarks: [...(groupTurns > 1 && !isRolling ? [pace] : []), ...listStepCaveats(report, group.steps)],
       duration: formatDurationIfLong(report, group.steps[0], groupTurns),
-      ...(isFirstOfRolling && { rolling: `Steps ${range} roll through the hosts ${pace}` }),
+      ...(isFirstOfRolling && { rolling: `Steps ${range} run on the hosts ${pace}` }),
     }
   })
 }
@@ -135,7 +135,7 @@ function getForecast({ forecasts }: PlanReport, { id }: Step): string {
 }
 
 function describePace(steps: number, turns: number): string {
-  return steps === turns ? 'one by one' : `in ${turns} turns`
+  return steps === turns ? 'one by one' : `in ${turns} batches`
 }
 
 export function removesSomething({ describer, facts }: PlanReport, step: Step): boolean {
@@ -156,7 +156,7 @@ function listStepCaveats(report: PlanReport, [step, ...others]: StepGroup['steps
   const isUnexplained = condition === '' && getForecast(report, step) === 'depend' && !isAssertOrShow(step)
   return [
     ...(condition === '' ? [] : [condition]),
-    ...(isUnexplained ? ['only if needed, which could not be checked yet'] : []),
+    ...(isUnexplained ? ['only if needed; not known until the run'] : []),
     ...(step.cleanup?.part === 'always' ? ['always: also after a failure or Ctrl-C'] : []),
     ...(step.opaque && step.cleanup?.part !== 'rescue' ? ['runs every time'] : []),
     ...(rateRisk(step, report.describer) === 'interrupts' ? ['interrupts'] : []),

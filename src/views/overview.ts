@@ -237,7 +237,7 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
   return listPendingSteps(report)
     .flatMap((step): RiskRow[] => {
       const row = { step, number: getStepNumber(report, step.id), guard: describeSafeguard(step) }
-      const undo = step.undo === undefined || cannotBeUndone(step) ? 'nothing undoes it' : 'can be undone'
+      const undo = step.undo === undefined || cannotBeUndone(step) ? 'cannot be undone' : 'can be undone'
       if (step.risk === 'irreversible')
         return [{ ...row, severity: 'error', reason: `irreversible, ${undo}` }]
       const quorumRisk = describeStepRiskToQuorum(report, step)
@@ -247,15 +247,15 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
       }
       if (quorumRisk !== undefined) return [{ ...row, severity: 'warning', reason: quorumRisk }]
       return step.opaque
-        ? [{ ...row, severity: 'note', reason: 'has no goal to check, so it runs every time', guard: 'none' }]
+        ? [{ ...row, severity: 'note', reason: 'has no check for whether it is needed, so it runs every time', guard: 'none' }]
         : []
     })
     .sort((a, b) => compareSeverity(a, b) || a.number - b.number)
 }
 
 function describeSafeguard({ requires, goal }: Step): string {
-  if (requires.length === 0) return goal.length === 0 ? 'none' : 'goal is checked afterwards'
-  return `begins only after ${requires.length === 1 ? 'its condition' : `${requires.length} conditions`} passed`
+  if (requires.length === 0) return goal.length === 0 ? 'none' : 'its result is checked afterwards'
+  return `begins only after ${pluralize(requires.length, 'precondition has', 'preconditions have')} passed`
 }
 
 function describeStepRiskToQuorum(report: PlanReport, step: Step): string | undefined {
@@ -327,7 +327,7 @@ export function describeOnlySelection({ plan: { only } }: PlanReport): string {
 function describeHostDataSource(report: PlanReport): string {
   const hosts = countQueriedHosts(report)
   if (report.level === 'offline')
-    return `offline plan, which assumes ${report.after === undefined ? 'bare hosts' : `that ${report.after} was applied`}`
+    return `offline plan, which assumes ${report.after === undefined ? 'fresh hosts' : `that ${report.after} was applied`}`
   if (report.level === 'snapshot')
     return `offline plan from a snapshot${report.seenAt === undefined ? '' : ` of ${report.seenAt}`}`
   return `live plan: ${hosts === 1 ? '1 host was' : `${hosts} hosts were`} queried`

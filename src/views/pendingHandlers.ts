@@ -24,7 +24,7 @@ export function describeDeferredHandlers({ plan, forecasts }: PlanReport): reado
     ...(certain.length === 0 ? [] : [`left for the next apply: ${formatHandlerNamesWithHosts(certain)}`]),
     ...(possible.length === 0
       ? []
-      : [`left for the next apply, if something changes: ${formatHandlerNamesWithHosts(possible)}`]),
+      : [`left for the next apply, if this run triggers it: ${formatHandlerNamesWithHosts(possible)}`]),
   ]
 }
 

@@ -27,13 +27,13 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
   const summary = summarizeChanges(report)
   const hosts = Object.values(report.plan.hosts)
   return [
-    `# ${escapeMarkdown(report.plan.name)}: runbook on paper`,
+    `# ${escapeMarkdown(report.plan.name)}: printable runbook`,
     ...(summary === '' ? [] : [`**${escapeMarkdown(summary)}**`]),
     '',
     `Plan \`${report.digest}\`. ${escapeMarkdown(overview.describePlanSource(report))}. ${pluralize(pending.length, 'step')}.`,
     '',
-    'Do the steps in this order, one at a time. Look first: a step whose goal is already reached is done. Stop when something is not',
-    'as it says. `secret://…` is a secret to fetch from where it is kept; `fact://…` is what the question of that name answers.',
+    'Do the steps in this order, one at a time. Skip a step whose "Done when" checks already pass. Stop if a check fails.',
+    'Replace `secret://…` by that secret, and `fact://…` by the output of the named query on that host.',
     'On each host where you are root, first type `mkdir -p -m 700 /var/lib/runbook`: steps keep their records there.',
     '',
     '## Hosts',
@@ -62,13 +62,13 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
     '',
     `## ${getStepNumber(report, step.id)}. ${escapeMarkdown(step.title)}`,
     '',
-    `On **${escapeMarkdown(step.host)}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${rateRisk(step, report.describer)}${cannotBeUndone(step) || (step.risk !== 'none' && step.undo === undefined) ? ', nothing undoes it' : ''}. ${renderInlineCode(step.id)}`,
+    `On **${escapeMarkdown(step.host)}**, ${formatApproxDuration(estimateStepDuration(step, report.paces).p50Seconds)}, risk: ${rateRisk(step, report.describer)}${cannotBeUndone(step) || (step.risk !== 'none' && step.undo === undefined) ? ', cannot be undone' : ''}. ${renderInlineCode(step.id)}`,
     ...(step.needs.length === 0
       ? []
       : [`After ${overview.formatStepDependencies(report, step, '`', escapeMarkdown)}.`]),
     ...(needed === ''
       ? []
-      : [`Needed ${escapeMarkdown(needed)}${goal.length === 0 ? '' : ': look at its end first'}.`]),
+      : [`Needed ${escapeMarkdown(needed)}${goal.length === 0 ? '' : ': run its "Done when" checks first'}.`]),
     ...renderChecklist('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {
@@ -93,9 +93,9 @@ function renderChecklist(title: string, items: readonly Check[], facts: FactDefi
     '',
     ...items.flatMap(check => {
       const probe = facts.get(check.fact)?.probe(check.args)
-      const command = probe === undefined ? `(no question is called ${check.fact})` : showCommand(probe)
+      const command = probe === undefined ? `(unknown host query ${check.fact})` : showCommand(probe)
       return [
-        `- [ ] ${renderInlineCode(showCheck(check))}, asked on ${escapeMarkdown(check.host)} by`,
+        `- [ ] ${renderInlineCode(showCheck(check))}; check on ${escapeMarkdown(check.host)} with:`,
         '',
         ...renderIndentedCode(command),
         '',

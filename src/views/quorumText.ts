@@ -30,7 +30,7 @@ export function isMajorityUnknown(margin: Margin): boolean {
 
 export function describeQuorumFailureTolerance(quorum: Margin): string {
   if (quorum.members === 0) return 'does not exist'
-  if (isMajorityUnknown(quorum)) return `state unknown for ${quorum.untold ?? 0}`
+  if (isMajorityUnknown(quorum)) return `${quorum.untold ?? 0} in an unknown state`
   return isMajorityLost(quorum) ? `${nameQuorum(quorum)} is lost` : formatFailureTolerance(quorum.spare)
 }
 

@@ -30,6 +30,6 @@ export function renderQuorumTimeline(report: PlanReport, style: Style): readonly
     ])
     return i === 0 ? lines : ['', ...lines]
   })
-  const legend = 'Quorums: members up (how many more can be lost; "low": while the step runs)'
+  const legend = 'Quorums: members up/total (how many more may fail); "low": up during the step'
   return [...wrapText(legend, style.columns, '  ').map(style.bold), ...blocks]
 }

@@ -28,7 +28,7 @@ export function renderPlanSarif(report: PlanReport, { playbook, places, tool }: 
             rules: rules.map(rule => ({
               id: rule.code,
               shortDescription: {
-                text: rule.code.startsWith('risk.') ? 'A step that needs a second look' : rule.message,
+                text: rule.code.startsWith('risk.') ? 'A risky step that needs careful review' : rule.message,
               },
               help: { text: `runbook explain ${rule.code}` },
             })),

@@ -62,7 +62,7 @@ export function renderPlanText(
     renderEntries(folds ? listChangesWithBulkActionsMerged(report) : changes, layout),
     checks.length === 0
       ? []
-      : [style.bold('Checked on the way'), ...renderEntries(checks, { ...layout, areChecks: true })],
+      : [style.bold('Checks during the run'), ...renderEntries(checks, { ...layout, areChecks: true })],
     renderFactCommands(report, style),
     describeDeferredHandlers(report).flatMap(wrap).map(style.yellow),
     renderFindings(notes, style, commands),

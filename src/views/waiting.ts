@@ -22,18 +22,26 @@ function describeUnmetExpectations(expected: Json, actual: Json, field: string):
   const prefix = field === '' ? '' : `${field} `
   if (expected === null) return [`${prefix}still there`]
   if (actual === null) return [field === '' ? 'nothing seen yet' : `no ${field} yet`]
-  if (!isObject(expected) || !isObject(actual))
-    return [
-      isShort(expected) && isShort(actual)
-        ? `${prefix}${formatScalar(actual)}, not yet ${formatScalar(expected)}`
-        : `${prefix}not yet as planned`,
-    ]
+  if (!isObject(expected) || !isObject(actual)) return [describeWrongValue(expected, actual, field)]
+  const [seen, wanted] = [actual, expected].map(({ status, code }) => status ?? code)
+  if (isHttpStatus(seen) && isHttpStatus(wanted) && seen !== wanted)
+    return [`${prefix}answers with HTTP ${seen}; waiting for ${wanted}`]
   return Object.entries(expected).flatMap(([name, value]) => {
     const current = Object.hasOwn(actual, name) ? (actual[name] ?? null) : null
     if (matchesSubset(value, current)) return []
-    if (typeof value === 'boolean') return [`${prefix}${value ? 'not yet' : 'still'} ${name}`]
+    if (typeof value === 'boolean') return [prefix + (value ? `not ${name} yet` : `still ${name}`)]
     return describeUnmetExpectations(value, current, name)
   })
+}
+
+const isHttpStatus = (value: Json | undefined): value is number => typeof value === 'number' && value >= 200
+
+function describeWrongValue(expected: Json, actual: Json, field: string): string {
+  const subject = field === '' ? 'the answer' : field
+  if (!isShort(expected) || !isShort(actual)) return `${subject} is not as planned yet`
+  const [wanted, seen] = [formatScalar(expected), formatScalar(actual)]
+  if (['state', 'reachability'].includes(field)) return `not ${wanted} yet (now ${seen})`
+  return `${subject} is ${seen} instead of ${wanted}`
 }
 
 function isShort(value: Json): boolean {

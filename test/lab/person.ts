@@ -20,7 +20,7 @@ export interface ByHand {
 }
 
 const QUESTION =
-  /-- (\S+): is it so that ([^\n]*)\?\n[^]*?\[y: yes, n: no, Enter: ask again\] $|Type yes to go on: $|Value of (\S+) (\S+) on (\S+): $/
+  /-- (\S+): does the output below show that ([^\n]*)\?\n[^]*?\[y: yes, n: no, Enter: ask again\] $|Type yes to go on: $|Value of (\S+) (\S+) on (\S+): $/
 const TITLE = /\n== (\d+)\. [^\n]*\n/g
 
 /**

@@ -197,8 +197,8 @@ export function findRequiredApprovals(
     if (!isCi(io.env) || !hasRulesBeside(resolve(io.cwd, playbook))) return undefined
     throw new CommandError(
       'unanswered',
-      `there are rules in ${RULES_FILE}, and nobody said of which branch they apply`,
-      '--approvals-from origin/main, or RUNBOOK_APPROVALS_FROM; nothing was changed',
+      `${RULES_FILE} has approval rules, but no branch was named to read them from`,
+      'pass --approvals-from origin/main, or set RUNBOOK_APPROVALS_FROM; nothing was changed',
     )
   }
   const rules = readApprovalRules(branch, playbook, io)

@@ -61,7 +61,7 @@ export async function checkVendorAnswers(
   const save = formatCommand({ verb: 'inspect', file, flags: { saveAnswers: 'answers.json' } })
   if (saveTo === undefined && !isBare)
     io.err(
-      `If the cluster is healthy and as the playbook says, runbook is wrong. For a bug report:\n  ${save}\n`,
+      `If the cluster is healthy and matches the playbook, this is a bug in runbook. For a bug report:\n  ${save}\n`,
     )
   io.err(`next: ${status}\n`)
   return exits.unsteady
@@ -94,7 +94,7 @@ function describeAnswers(name: string, answers: readonly Answer[]): readonly str
   const lines = [`${name}: ${understood.length} of ${asked.length} answers understood`]
   if (understood.length > 0) lines.push(`understood: ${understood.join(', ')}`)
   for (const group of groupBy(unexpected, ({ fact }) => QUESTIONS[fact]?.affects ?? '')) {
-    lines.push(`unexpected, and affects ${QUESTIONS[group[0].fact]?.affects}:`)
+    lines.push(`unexpected answers, which affect ${QUESTIONS[group[0].fact]?.affects}:`)
     for (const alike of groupBy(group, ({ fact, problem }) => `${fact} ${problem}`)) {
       const [{ fact, problem = '' }] = alike
       lines.push(`  ${fact} on ${alike.map(({ host }) => host).join(', ')}: ${escapeToOneLine(problem)}`)

@@ -119,7 +119,7 @@ export function explainUnexpectedAnswer(fact: Fact, args: Json | undefined, exit
   if (answer === null) return NOTHING_THERE
   const httpError = /^[45]\d\d$/m.exec(exit.stdout)?.[0]
   if (httpError !== undefined) return `HTTP ${httpError}`
-  if (answer === undefined) return exit.code === 0 ? 'an unknown form' : `exit code ${exit.code}`
+  if (answer === undefined) return exit.code === 0 ? 'unrecognized output' : `exit code ${exit.code}`
   const { is = {}, has = [] } = QUESTIONS[fact.name] ?? {}
   const { id, storage = null } = objectOrEmpty(args)
   const expected = fact.name === 'dtr.settings' ? { storage: { kind: storage } } : is

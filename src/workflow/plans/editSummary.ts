@@ -92,7 +92,7 @@ export function summarizeEdit(earlier: ValidPlaybook, playbook: ValidPlaybook): 
     ),
     ...(hasNewAddress
       ? [
-          'The plan assumes that a new IP address is an empty machine, and that the old one is off; while that runs, apply may refuse.',
+          'The plan assumes that a new IP address belongs to an empty machine, and that the old machine is off. If the old machine still runs, apply may refuse.',
         ]
       : []),
   ].join(' ')

@@ -256,5 +256,5 @@ function requireNoRuntimeLoop({ steps }: PlanReport['plan']): void {
   const looped = steps.find(({ loop }) => loop)
   if (looped === undefined) return
   const message = `a shell script cannot evaluate the list of '${looped.title}', which is read during the run`
-  throw new CommandError('usage', message, 'for a runbook on paper, write --format runbook.md')
+  throw new CommandError('usage', message, 'for a printable checklist, use --format runbook.md')
 }

@@ -189,7 +189,7 @@ export async function rehearsePlan(
   if (held === 0 && extraIds.length + missingIds.length > 0)
     throw new CommandError(
       'refused',
-      `this plan cannot be rehearsed from ${from}: there, ${describeStepDifference(extraIds, missingIds)}`,
+      `this plan cannot be rehearsed from ${from}: on the simulated hosts, ${describeStepDifference(extraIds, missingIds)}`,
       'name the playbook that was last applied to these hosts: --after OLD.yml',
     )
   const { setup, taken } = addCustomCommandSimulator(plan, createSimulationSetup(playbook, simulation))
@@ -234,7 +234,7 @@ export async function rehearsePlan(
         ...(pairResult?.diverged ?? []),
       ],
       wrong: [
-        ...result.unfaithful.map(problem => `promised and not seen: ${problem}`),
+        ...result.unfaithful.map(problem => `expected result not seen: ${problem}`),
         ...result.unplanned.map(problem => `not as planned: ${problem}`),
         ...[...new Set([...result.leaks, ...(pairResult?.leaks ?? [])])].map(
           place => `a secret is in ${place}`,

@@ -56,7 +56,7 @@ function describeFailure(failure: Failure): string {
     case 'unobservable':
       return "a host's state could not be read"
     case 'interrupted':
-      return failure.unanswered === undefined ? 'runbook could not continue' : 'its question has no answer'
+      return failure.unanswered === undefined ? 'runbook could not continue' : 'its prompt was not answered'
     case 'diverged':
       return 'the hosts differ from what the plan expects'
     case 'fenced':
@@ -122,7 +122,7 @@ function describeRun(
     next:
       outcome === 'in-doubt'
         ? `check the host, and tell runbook what you find: \`${byHand}\``
-        : `${outcome === 'stopped' ? '' : 'remove the cause, and '}${RUN_AGAIN}. It continues the run. If the playbook is wrong, correct it in another pull request`,
+        : `${outcome === 'stopped' ? '' : 'remove the cause, and '}${RUN_AGAIN}. The job then continues the run. If the playbook is wrong, correct it in another pull request`,
   }
 }
 

@@ -199,10 +199,10 @@ async function judgePlan(
     if (!(error instanceof CommandError) || error.exit !== 'unanswered') throw error
     const [, tally] = /^ +(\w+: \d+ of \d+ \(.*?\))/m.exec(error.message) ?? []
     const next =
-      'Read the plan and approve this pull request. If this check does not follow by itself, run its job again.'
+      'Read the plan and approve this pull request. If this check does not update afterwards, run its job again.'
     return tally === undefined
       ? refuse(
-          'no review can count',
+          'reviews cannot count as approvals',
           error,
           `${escapeMarkdown(error.help?.replace(/; nothing was changed$/, '') ?? '')}.`,
         )
@@ -250,6 +250,6 @@ function describeUnfinishedRun({ unfinished }: RunsOnHosts): string {
   const way =
     commit === undefined
       ? `${renderInlineCode('runbook status')} shows how to continue`
-      : `Running the job of commit ${renderCommit(commit)} again continues it`
+      : `Running the job of commit ${renderCommit(commit)} again continues the run`
   return `**Run ${renderInlineCode(unfinished.id)} has not finished.** ${way}.`
 }

@@ -96,7 +96,7 @@ export function derivePlanOfRun(playbook: ValidPlaybook, { id, plan: copied, ori
   if (plan === undefined || planDigest(plan) !== planDigest(copied))
     throw new CommandError(
       'unanswered',
-      `run ${id} cannot be continued: this commit and this version of runbook do not give the plan that the hosts' copy of the run has`,
+      `run ${id} cannot be continued: its plan on the hosts differs from the plan that this version of runbook makes from this commit`,
       'have the remaining changes reviewed in a new pull request; nothing was changed',
     )
   const observation = { plan, facts, refs: [], unreachable: new Map(), findings: [] }

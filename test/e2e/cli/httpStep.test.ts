@@ -95,7 +95,7 @@ steps:\n  - { name: Ask, hosts: h1, command: hostname, register: late }\n`
     const site = await openSite(`hosts: h1, register: { name: made, format: json }, http: ${http} }
   - { name: Use, hosts: h1, show: '\${{ facts.made.items.id }}'`)
     const { code, text } = await site.type('runbook plan own.yml --offline --rehearse')
-    expect([code, text]).toEqual([0, expect.stringContaining('left for a person to judge')])
+    expect([code, text]).toEqual([0, expect.stringContaining("would need an operator's decision")])
   })
 })
 

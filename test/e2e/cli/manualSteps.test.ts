@@ -116,7 +116,7 @@ it('offers yes, skip and stop in the Bash export', async () => {
   const local = exported.replaceAll('</dev/tty', '').replace(/^host h1 /m, 'on() { echo "${words[*]}"; }\n$&')
   const run = (input: string) => spawnSync('bash', ['-c', local], { input, encoding: 'utf8' })
   const { status, stdout, stderr } = run('skip\nwhat\nyes\nstop\n')
-  expect([status, stdout.match(/wrote-./g), stderr]).toEqual([1, ['wrote-b'], 'STOP: not agreed to\n'])
+  expect([status, stdout.match(/wrote-./g), stderr]).toEqual([1, ['wrote-b'], 'STOP: not confirmed\n'])
   expect(run('').stdout).not.toContain('wrote-')
 })
 

@@ -63,7 +63,7 @@ describe('restore', () => {
     expect(text).toMatch(/replaced: what is left of the lost UCP.* unchanged: DTR's repositories/)
     expect(text).toContain('not in the backup: the images (snapshots of the filer)')
     expect(text).not.toContain('sha256')
-    expect(question).not.toContain('Checked on the way')
+    expect(question).not.toContain('Checks during the run')
     expect(text).toMatch(/RB0551.*DTR has only 1 of 3 replicas. `runbook repair dtr-ha.yml` brings DTR back/)
     expect(text).toContain('the swarm and UCP are restored, but DTR does not serve yet')
     expect(text).not.toContain('HTTP 500')

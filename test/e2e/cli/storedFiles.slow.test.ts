@@ -362,7 +362,7 @@ describe('a bad file is named with its host or store', () => {
   it('a lease refuses changes until a person ends it', async () => {
     const site = await open('shop', REGISTRY)
     Object.assign(site.simulation.hosts['r1']?.custody?.leases.at(-1) ?? {}, { record: '{"run":"../x"}' })
-    const problem = /r1.*the lock's holder is unknown, because lease\/1.is lacks 'state'/
+    const problem = /r1.*the lock's holder is unknown, because lease\/1.is is missing 'state'/
     expect((await site.type('status')).text).toMatch(/the lock's holder is unknown/)
     const { code, text } = await site.type('backup create --yes')
     expect([code, text]).toEqual([14, expect.stringMatching(problem)])
@@ -377,7 +377,7 @@ describe('a bad file is named with its host or store', () => {
     Object.assign(stack?.records?.['1'] ?? {}, { text: 'me\n{"images":7}\n' })
     Object.assign({ ...swarm?.homes, ...stack?.homes }['shop_orders'] ?? {}, { host: '$(w1)' })
     const { text } = await site.type('status')
-    expect(text).toContain("warning: config shop_release_1 on m1 lacks 'variables'")
+    expect(text).toContain("warning: config shop_release_1 on m1 is missing 'variables'")
     expect(text).toMatch(/warning: config \S+ on m1 does not have the expected form/)
   })
 })
@@ -488,7 +488,7 @@ steps:
   it('is called damaged if it lacks a part', async () => {
     const site = await openForged(({ plan, run }) => ({ plan: { ...plan, steps: [{} as Step] }, run }))
     expect((await site.type('status')).text).toMatch(
-      /copy of run \S+ on e1 is damaged: its plan lacks 'steps\/0\/id'/,
+      /copy of run \S+ on e1 is damaged: its plan is missing 'steps\/0\/id'/,
     )
   })
 })

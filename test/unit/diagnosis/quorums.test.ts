@@ -70,7 +70,7 @@ describe('two of three managers are lost', () => {
     const unread = new Map([...facts].filter(([key]) => !key.startsWith('ucp.etcd@')))
     expect(countNow({ plan, facts: unread }).slice(0, 2)).toEqual([
       'swarm managers 1/1 up tolerates no failure',
-      "UCP's settings database (etcd) 1/3 up state unknown for 2",
+      "UCP's settings database (etcd) 1/3 up 2 in an unknown state",
     ])
   })
 

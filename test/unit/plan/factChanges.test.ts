@@ -11,13 +11,13 @@ describe('moved', () => {
     ['a deep member', { a: { b: 1 } }, { a: { b: 2 } }, 'f@b a.b was 1, is 2'],
     ['what vanished', { up: true }, null, 'f@b was {"up":true}, is nothing'],
     ['a list', ['x'], ['x', 'y'], 'f@b was ["x"], is ["x","y"]'],
-    ['a new member', {}, { up: true }, 'f@b up was could not be told, is true'],
+    ['a new member', {}, { up: true }, 'f@b up was unknown, is true'],
   ])('says %s', (_, before, after, line) => {
     expect(lines(new Map([['f@b', before]]), new Map([['f@b', after]]))).toEqual([line])
   })
 
   it('distinguishes an unknown fact from an absent one', () => {
-    expect(lines(new Map([['f@b', null]]), new Map())).toEqual(['f@b was nothing, is could not be told'])
+    expect(lines(new Map([['f@b', null]]), new Map())).toEqual(['f@b was nothing, is unknown'])
   })
 
   it('is in an order of its own, with args, and silent on what is the same', () => {

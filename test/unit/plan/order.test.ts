@@ -13,7 +13,7 @@ const ids = (steps: readonly Step[]): string =>
 describe('order', () => {
   it.each([
     ['an id that stands twice', [step('a'), step('a')], 'two steps have the id a'],
-    ['a need that is no step', [step('a', 'b')], 'a needs b, which is no step'],
+    ['a need that is no step', [step('a', 'b')], 'a needs b, but the plan has no such step'],
     ['a need of itself', [step('a', 'a')], 'a → a'],
     ['a circle', [step('a', 'c'), step('b', 'a'), step('c', 'b')], 'a → c → b → a'],
   ])('refuses %s', (_, steps, message) => {

@@ -17,7 +17,7 @@ test('says how many failures of how many, and what became of them', () => {
     'rehearsed in the simulator from bare hosts: 190 failures injected, 0 stuck',
   )
   expect(summarizeRehearsal({ ...clean, injected: 40, seed: 7, inDoubt: 2, held: 1 })).toBe(
-    'rehearsed in the simulator from bare hosts: 40 of 190 failures injected (seed 7), 0 stuck, 1 of the steps had nothing to do, 2 left for a person to judge',
+    "rehearsed in the simulator from bare hosts: 40 of 190 failures injected (seed 7), 0 stuck, 1 of the steps had nothing to do, 2 would need an operator's decision",
   )
 })
 

@@ -16,7 +16,7 @@ describe('parseStored', () => {
     ['is nested too deeply, or has an infinite number', withKey('1e999')],
     ['is nested too deeply, or has an infinite number', withKey('['.repeat(20_000) + ']'.repeat(20_000))],
     ['does not have the expected form', 'null'],
-    ["lacks 'sha256'", JSON.stringify({ ...record, sha256: undefined })],
+    ["is missing 'sha256'", JSON.stringify({ ...record, sha256: undefined })],
     ["has an unexpected value at 'warnings/0'", JSON.stringify({ ...record, warnings: [{}] })],
   ])('says of a file that it %s', (problem, text) => {
     expect(parseStored('fileRecord', text)).toEqual({ problem })

@@ -58,7 +58,7 @@ describe('the order of products', () => {
     [
       'a need of nobody',
       [product('a', { planners: { converge: () => [step('x', 'nobody')] } })],
-      'which is no step',
+      'but the plan has no such step',
     ],
     ['one id in two products', [hasty, hasty], 'two steps have the id hasty.1'],
   ])('refuses %s', (_, products, message) => {

@@ -117,6 +117,6 @@ words=(sleep 5); on h 1 ''; echo $?`)
       encoding: 'utf8',
     })
     expect(end.stdout).not.toContain('on\n')
-    expect(end.stderr).toContain('STOP: not agreed to')
+    expect(end.stderr).toContain('STOP: not confirmed')
   })
 })

@@ -48,7 +48,7 @@ describe('a step that is needed only if something does not come true by itself',
 
   it('is told apart from a step whose goal could not be checked', () => {
     expect(renderPlanText(sample.report(new Map())).replaceAll(/\s+/g, ' ')).toContain(
-      '? Install group 3.2 [only if needed, which could not be checked yet]',
+      '? Install group 3.2 [only if needed; not known until the run]',
     )
     expect(
       plan.steps

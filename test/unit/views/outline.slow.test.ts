@@ -120,11 +120,11 @@ ${more}`)
   it('show a rolling change once, with its pace and what it interrupts', async () => {
     const { text, words } = await showPlan(release(1))
     expect(countLines(text)).toBeLessThan(30)
-    expect(words).toContain('Steps 1 to 200 roll through the hosts one by one:')
+    expect(words).toContain('Steps 1 to 200 run on the hosts one by one:')
     expect(words).toMatch(/interrupts: Web server, service nginx: restart \(steps 101-150 on w1 to w50\)/)
     expect(words).toContain('service nginx: restart')
     expect(text.match(/\+hello/g)).toHaveLength(1)
-    expect((await showPlan(release(10))).words).toContain('in 5 turns')
+    expect((await showPlan(release(10))).words).toContain('in 5 batches')
   })
 
   it('show a step that only one host of a rolling change has', async () => {

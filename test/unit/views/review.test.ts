@@ -188,8 +188,8 @@ describe('for hands', () => {
     const facts = new Map([[factKey(check), { cause: 'R7' }]])
     const paper = renderPrintableRunbook(report(facts, { plan: changed, forecasts: [] }), questions)
     expect(paper.match(/^Needed .*/gm)).toEqual([
-      'Needed since run R7: look at its end first.',
-      'Needed only after a failure or Ctrl-C: look at its end first.',
+      'Needed since run R7: run its "Done when" checks first.',
+      'Needed only after a failure or Ctrl-C: run its "Done when" checks first.',
     ])
   })
 

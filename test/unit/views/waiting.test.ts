@@ -40,7 +40,7 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
     { prefix: 'ucp-' },
     containers,
     { 'ucp-kv': { up: false } },
-    'containers on m3: no ucp-auth-store yet, ucp-kv not yet up',
+    'containers on m3: no ucp-auth-store yet, ucp-kv not up yet',
   ],
   [
     'dtr.cluster',
@@ -100,6 +100,7 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
     'the DTR database on d1: 2 of 3 replicas are healthy',
   ],
   ['some.thing', 'a', undefined, { up: true }, null, 'some.thing on a: nothing seen yet'],
+  ['some.thing', 'a', undefined, { code: 200 }, { code: 503 }, 'some.thing on a: answers with HTTP 503; waiting for 200'],
   [
     'some.thing',
     'a',
@@ -108,7 +109,7 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
     { status: 500, healthy: false },
     'some.thing on a: status 500, not yet 200, not yet healthy',
   ],
-  ['some.thing', 'a', undefined, true, false, 'some.thing on a: no, not yet yes'],
+  ['some.thing', 'a', undefined, true, false, 'some.thing on a: the answer is no instead of yes'],
 ])('%s at %s is put in words', (fact, host, args, is, observed, words) => {
   const check = { fact, host, is, ...(args !== undefined && { args }) }
   expect(describeWhatStepWaitsFor(check, observed, facts)).toBe(`waits for ${words}`)

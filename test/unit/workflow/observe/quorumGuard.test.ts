@@ -50,7 +50,7 @@ describe('a step that would cost a group its majority', () => {
     const found = findings.filter(one => one.code === 'RB0868')
     expect(found.map(({ severity }) => severity)).toEqual(found.map(() => 'error'))
     expect(found[0]?.message).toBe(
-      'step docker.upgrade@m1 would leave swarm raft without a quorum: only 1 of 3 members would be up',
+      'step docker.upgrade@m1 would leave swarm managers without a quorum: only 1 of 3 members would be up',
     )
     expect(found[0]?.help).toContain('accept RB0868')
     // And nothing does it: the run ends with the step held back.
