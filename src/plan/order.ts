@@ -15,7 +15,8 @@ export function sortByDependencies(steps: readonly Step[]): readonly Step[] {
   const visiting = new Set<StepId>()
   const visit = (step: Step): void => {
     if (done.has(step.id)) return
-    if (visiting.has(step.id)) throw new Error(`the steps have a circular dependency: ${[...visiting, step.id].join(' → ')}`)
+    if (visiting.has(step.id))
+      throw new Error(`the steps have a circular dependency: ${[...visiting, step.id].join(' → ')}`)
     visiting.add(step.id)
     for (const need of step.needs) {
       const needed = byId.get(need)

@@ -32,7 +32,9 @@ export function parseStored<T>(kind: StoredKind, text: string, maxLength = MAX_C
   const missingKey = params?.missingProperty
   const path = `${instancePath}/${missingKey ?? ''}`.replace(/^\/|\/$/g, '').slice(0, MAX_SHOWN_PATH)
   if (path === '') return { problem: 'does not have the expected form' }
-  return { problem: missingKey === undefined ? `has an unexpected value at '${path}'` : `is missing '${path}'` }
+  return {
+    problem: missingKey === undefined ? `has an unexpected value at '${path}'` : `is missing '${path}'`,
+  }
 }
 
 /** Like `parseStored`, but reports a bad file and returns undefined for it. */

@@ -40,7 +40,7 @@ export function renderPlanBash(rawReport: PlanReport, facts: FactDefinitions): s
     BASH_HEAD,
     ...(pending.some(step => step.run.some(isConfirmation)) ? [CONFIRM_FUNCTION] : []),
     '',
-    "# host  user@address  port  jump host  sudo mode",
+    '# host  user@address  port  jump host  sudo mode',
     ...Object.values(hosts).map(host => renderHostLine(host, script)),
     ...[...script.files].map(([file, { name, sha256 }]) => `pinned ${name} ${quoteForBash(file)} ${sha256}`),
     ...(pending.some(({ cleanup }) => cleanup) ? [NO_CLEANUP_WARNING] : []),
@@ -112,12 +112,18 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
       .filter(isConfirmation)
       .map(({ ask }) => `confirm ${quote(escapeForDisplay(ask))} || return 0`),
     ...requires.map(check =>
-      orStop(renderManualCheck(check, ASK_FOR_PRECONDITION, script), `a precondition of ${step.id} is not met`),
+      orStop(
+        renderManualCheck(check, ASK_FOR_PRECONDITION, script),
+        `a precondition of ${step.id} is not met`,
+      ),
     ),
     ...(step.risk === 'irreversible' ? [`agree ${quote(`This cannot be undone: ${step.title}.`)}`] : []),
     ...step.run.filter((op): boolean => !isConfirmation(op)).flatMap(op => renderOperation(op, step, script)),
     ...goal.map(check =>
-      orStop(renderManualCheck(check, askUntilTrue(step), script), `${step.id} ran, but its result is not as planned`),
+      orStop(
+        renderManualCheck(check, askUntilTrue(step), script),
+        `${step.id} ran, but its result is not as planned`,
+      ),
     ),
   ]
   return [
@@ -126,7 +132,9 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
     `step_${number}() {`,
     ...body.map(line => `  ${line}`),
     '}',
-    step.cleanup?.part === 'rescue' ? `# step_${number} is a rescue step: call it by hand after a failure` : `step_${number}`,
+    step.cleanup?.part === 'rescue'
+      ? `# step_${number} is a rescue step: call it by hand after a failure`
+      : `step_${number}`,
   ]
 }
 

@@ -149,7 +149,8 @@ function renderQuorumTimeline(report: PlanReport): string {
     body,
     'steps',
   )
-  const legend = 'Each cell shows members up/total, and (how many more may fail). "low" is the number up during the step.'
+  const legend =
+    'Each cell shows members up/total, and (how many more may fail). "low" is the number up during the step.'
   return renderSection('Quorum timeline', `${table}<p class="dim">${legend}</p>`)
 }
 

@@ -60,7 +60,11 @@ export function createLogView(
       switch (event.kind) {
         case 'sent-ahead':
           if (event.steps.length === 1) return
-          return writeLine(event.at, event.host, `${pluralize(event.steps.length, 'step')} sent to the host as one batch`)
+          return writeLine(
+            event.at,
+            event.host,
+            `${pluralize(event.steps.length, 'step')} sent to the host as one batch`,
+          )
         case 'step-started': {
           const step = steps.get(event.step)
           const now = Date.parse(event.at)

@@ -247,7 +247,14 @@ export function buildRiskRows(report: PlanReport): readonly RiskRow[] {
       }
       if (quorumRisk !== undefined) return [{ ...row, severity: 'warning', reason: quorumRisk }]
       return step.opaque
-        ? [{ ...row, severity: 'note', reason: 'has no check for whether it is needed, so it runs every time', guard: 'none' }]
+        ? [
+            {
+              ...row,
+              severity: 'note',
+              reason: 'has no check for whether it is needed, so it runs every time',
+              guard: 'none',
+            },
+          ]
         : []
     })
     .sort((a, b) => compareSeverity(a, b) || a.number - b.number)

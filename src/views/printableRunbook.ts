@@ -68,7 +68,9 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
       : [`After ${overview.formatStepDependencies(report, step, '`', escapeMarkdown)}.`]),
     ...(needed === ''
       ? []
-      : [`Needed ${escapeMarkdown(needed)}${goal.length === 0 ? '' : ': run its "Done when" checks first'}.`]),
+      : [
+          `Needed ${escapeMarkdown(needed)}${goal.length === 0 ? '' : ': run its "Done when" checks first'}.`,
+        ]),
     ...renderChecklist('Begin only when', requires, facts),
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {

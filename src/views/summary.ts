@@ -1,3 +1,4 @@
+import { nameQuorums } from '../plan/quorumNames.ts'
 import { hasLateCondition, isAssertOrShow } from '../plan/actionKinds.ts'
 import { wouldAssertFailAgain } from '../plan/failedAssert.ts'
 import { listMissingHosts } from '../plan/only.ts'
@@ -107,7 +108,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
     ...renderRescuedFailures(report, style),
     ...(run.held ?? []).map(
       ({ step, quorum, up, members }) =>
-        `held back: ${step} would take ${quorum} (${up} of ${members} up) below its quorum`,
+        `held back: ${step} would take ${nameQuorums([quorum])} (${up} of ${members} up) below its quorum`,
     ),
     ...[...(report.cleanup ?? []), ...describeUnselected(plan)].flatMap(line =>
       wrapText(line, style.columns, '  '),
@@ -238,7 +239,7 @@ function renderReasonsForAllowingQuorumLoss({ quorums }: Plan): readonly string[
   const reasons = [...new Set(quorums.flatMap(quorum => quorum.mayBreak ?? []))]
   return reasons.map(
     reason =>
-      `overridden: a step may leave ${quorums.map(({ name }) => name).join(', ')} without a quorum (${reason})`,
+      `overridden: a step may leave ${nameQuorums(quorums.map(({ name }) => name))} without a quorum (${reason})`,
   )
 }
 
@@ -378,7 +379,7 @@ function judgeByQuorums(quorums: RunReport['quorums'], style: Style): string | u
   const isEmpty = ({ members }: Margin): boolean => members === 0
   if (groups.every(([, margin]) => isEmpty(margin))) return 'No quorum exists yet.'
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
-    groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
+    nameQuorums(groups.filter(([, margin]) => predicate(margin)).map(([name]) => name))
   const [lost, empty, unknown] = [isMajorityLost, isEmpty, isMajorityUnknown].map(namesWhere)
   if (lost) return style.red(`NO, quorum lost: ${lost}`)
   if (empty) return style.red(`NO, without members: ${empty}`)

@@ -13,6 +13,7 @@ import {
 import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { listStepsThatMayRun } from '../../plan/forecast.ts'
 import { findQuorumBreakingSteps } from '../../plan/majority.ts'
@@ -293,7 +294,7 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
     )
   const quorumLosses = findQuorumBreakingSteps(plan, facts).map(
     ({ step, groups }) =>
-      `${step} would cost ${groups.map(({ quorum }) => quorum.name).join(', ')} the quorum`,
+      `${step} would cost ${nameQuorums(groups.map(({ quorum }) => quorum.name))} the quorum`,
   )
   const help = "revert the playbook's change until the repair is done, or apply the change first"
   return [...changes, ...quorumLosses].map(message => createFinding('RB1289', [], message, help))

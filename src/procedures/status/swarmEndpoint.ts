@@ -13,6 +13,7 @@ import { listDeadUnlistedNodes } from '../../diagnosis/nodesToRemove.ts'
 import { getSwarmQuorums, getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { diagnoseSwarm, isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
 import { hasEvenManagerCount, hasLeader } from '../../diagnosis/swarmHealth.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { countQuorum } from '../../plan/quorum.ts'
 import type { Quorum } from '../../plan/step.ts'
@@ -118,7 +119,7 @@ export function listSwarmProblems(topology: Topology, facts: Facts, ucp: Group):
       : []),
     ...(hasEvenManagerCount(topology, facts) ? [{ text: 'the number of managers is even' }] : []),
     ...listMemberProblems(ucp),
-    ...lostDatabases.map(name => ({ text: `${name} has no quorum` })),
+    ...lostDatabases.map(name => ({ text: `${nameQuorums([name])} has no quorum` })),
   ]
 }
 

@@ -1,5 +1,6 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { type Finding, means, createFinding } from '../../findings/finding.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { joinFirstNames } from '../../plan/collections.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
@@ -92,7 +93,7 @@ export function excludeHosts<
   })
   const needsSummary = missingHosts.length + dropped.length > 0 && !observed.findings.some(findRefusedStep)
   const quorumErrors = endangered.map(({ quorum, up, voters, step }): Finding => {
-    const message = `${only === undefined ? `without ${excluded.join(', ')}` : 'with only the selected hosts'} at most ${up} of ${voters} members of ${quorum} can be up, and ${step} would change its membership`
+    const message = `${only === undefined ? `without ${excluded.join(', ')}` : 'with only the selected hosts'} at most ${up} of ${voters} members of ${nameQuorums([quorum])} can be up, and ${step} would change its membership`
     const help =
       only === undefined
         ? 'bring back enough hosts, or list the permanently lost hosts under `absent:`'

@@ -1,5 +1,6 @@
 import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import type { Finding } from '../../findings/finding.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { findQuorumBreakingSteps, MAJORITY_LOSS_CODE } from '../../plan/majority.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -24,7 +25,7 @@ export function addSafetyFindings<S extends Pick<Observation, 'plan' | 'facts' |
       code: MAJORITY_LOSS_CODE,
       severity: 'error',
       path: [],
-      message: `step ${step} would leave ${quorum.name} without a quorum: only ${up} of ${members} members would be up`,
+      message: `step ${step} would leave ${nameQuorums([quorum.name])} without a quorum: only ${up} of ${members} members would be up`,
       help: `first repair the cluster member that is down, or start the one that an earlier step stops. To proceed anyway, accept ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
     })),
   )

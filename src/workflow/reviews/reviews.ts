@@ -294,7 +294,10 @@ function judgeReviews(
 ): { readonly reviewers: readonly string[]; readonly ignored: readonly string[] } {
   const { forgeName, pull } = change
   if (!hasAnyGitHostingAccount(rules))
-    return { reviewers: [], ignored: ['the approval rules name no Git hosting accounts, so only signatures count'] }
+    return {
+      reviewers: [],
+      ignored: ['the approval rules name no Git hosting accounts, so only signatures count'],
+    }
   if (change.problem !== undefined) return { reviewers: [], ignored: [`no review counts: ${change.problem}`] }
   const reviewers: string[] = []
   const ignored: string[] = []

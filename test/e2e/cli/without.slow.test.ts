@@ -94,7 +94,7 @@ it('two of three managers out are refused: the whole group counts', async () => 
     exit: 'refused',
     message: expect.stringContaining('RB0861') as string,
   })
-  expect(out).toMatch(/at most 1 of 3\s+voters\s+of swarm raft/)
+  expect(out).toMatch(/at most 1 of 3\s+members\s+of swarm\s+managers/)
 })
 
 it('everything that does not need it is done, journalled and reported', async () => {

@@ -103,7 +103,7 @@ describe('summaryText', () => {
     const quorums = { 'UCP etcd': { up: 0, members: 3, spare: -2, untold: 3 } }
     const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums, meaning, next: '' })
     expect(text).toContain(
-      'Is the cluster safe? The state of UCP etcd is unknown; check with `runbook status`.',
+      "Is the cluster safe? The state of UCP's settings database (etcd) is unknown; check with `runbook status`.",
     )
     expect(text).not.toContain('lost')
   })

@@ -80,7 +80,9 @@ describe('plan --rehearse', () => {
     const bare = await createSimulatedHosts(playbook)
     const refused = rehearsePlan(playbook, { ...observation, level: 'live' }, bare, { most: 1, seed: 1 })
     await expect(refused).rejects.toThrow(CommandError)
-    await expect(refused).rejects.toThrow(/cannot be rehearsed from bare hosts: on the simulated hosts, .* would run too/)
+    await expect(refused).rejects.toThrow(
+      /cannot be rehearsed from bare hosts: on the simulated hosts, .* would run too/,
+    )
   })
 
   it('an unclean rehearsal is a refusal and in the comment', async () => {
