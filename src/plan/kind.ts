@@ -28,7 +28,7 @@ export interface StepDescriber {
   interruption(step: Step): string | undefined
   isPermanent(step: Step): boolean
   isRemoval(step: Step): boolean
-  /** True if the step removes a member of the cluster, or the leftovers of a member. */
+  /** True if the step is part of the departure of a member that `summarize` names. */
   removesMember(step: Step): boolean
   /** Says in a few sentences what the plan changes, such as '5 replicas become 3: d4 and d5 leave.' May be empty. */
   summarize(plan: Plan, facts: Facts, overview?: ClusterOverview): string

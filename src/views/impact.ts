@@ -200,7 +200,9 @@ function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]):
   const getKey = (entry: OutlineEntry): string => {
     const [{ kind, risk, undo }] = entry.steps
     if (mergesDepartures && departures.includes(entry)) return 'departures'
-    return entries.length > MAX_ITEMS_IN_LINE ? `${kind} ${risk} ${undo === undefined}` : entry.numbers
+    return entries.length > MAX_ITEMS_IN_LINE || mergesDepartures
+      ? `${kind} ${risk} ${undo === undefined}`
+      : entry.numbers
   }
   const lines = groupBy(entries, getKey).map((group): ImpactLine => {
     const [first, ...others] = group

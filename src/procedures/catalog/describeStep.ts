@@ -8,7 +8,7 @@ import { listFactCommands } from '../../steps/language/factCommands.ts'
 import { describeGoal, listPlaybookStepCommands } from '../customSteps/describe.ts'
 import { products } from './products.ts'
 import { summarizePlan } from './summarizePlan.ts'
-import { getEffects, isRemoval } from '../../products/stepEffects.ts'
+import { isRemoval } from '../../products/stepEffects.ts'
 
 const docsByKind = new Map(products.flatMap(product => product.kinds).map(doc => [doc.kind, doc]))
 
@@ -29,7 +29,7 @@ export const stepDescriber: StepDescriber = {
   },
   isPermanent: ({ kind }) => docsByKind.get(kind)?.permanent === true,
   isRemoval,
-  removesMember: step => ['node', 'replica'].includes(getEffects(step).removes ?? ''),
+  removesMember: ({ kind }) => /^(dtr\.remove|ucp\.sweep|(ucp|swarm)\.(leave|strikeLeft))$/.test(kind),
   summarize: summarizePlan,
   playbookCommands: step =>
     comesFromPlaybook(step)

@@ -60,6 +60,7 @@ const MAJOR_CHANGES: SentenceTable = {
   'restore.newSwarm': 'Starts a new swarm on HOSTS',
   'dtr.repair': 'Rebuilds DTR from the replica on HOSTS',
   'dtr.destroy': "Deletes DTR's containers and volumes on HOSTS",
+  'dtr.sweep': 'Removes DTR from HOSTS',
   'ucp.uninstall': 'Uninstalls UCP',
   'docker.leave': 'Takes HOSTS out of the swarm',
   'ucp.recertify': "UCP gets the playbook's certificate on HOSTS",

@@ -20,7 +20,9 @@ it('shows the plan and changes nothing without the name', async () => {
   const before = serializeSimulationWithoutJobsAndTimestamps(cluster.simulation)
   const shown = await cluster.run(io => reset({ ...args, dryRun: true }, io))
   expect(shown.code).toBe(0)
-  expect(shown.out).toMatch(/2 - Remove the registry and its[^]*3 - Uninstall UCP[^]*Make m1 leave the swarm/)
+  expect(shown.out).toMatch(
+    /^Removes DTR from d1\. Uninstalls UCP[^]*1 - Remove the registry and its[^]*2 - Uninstall UCP[^]*Make m1 leave the swarm/,
+  )
   await expect(cluster.run(io => reset(args, io))).rejects.toMatchObject({
     exit: 'unanswered',
     help: 'confirm in advance with --yes-name minimal',

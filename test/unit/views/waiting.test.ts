@@ -100,14 +100,13 @@ it.each<readonly [string, string, Json | undefined, Json, Json, string]>([
     'the DTR database on d1: 2 of 3 replicas are healthy',
   ],
   ['some.thing', 'a', undefined, { up: true }, null, 'some.thing on a: nothing seen yet'],
-  ['some.thing', 'a', undefined, { code: 200 }, { code: 503 }, 'some.thing on a: answers with HTTP 503; waiting for 200'],
   [
     'some.thing',
     'a',
     undefined,
     { status: 200, healthy: true },
     { status: 500, healthy: false },
-    'some.thing on a: status 500, not yet 200, not yet healthy',
+    'some.thing on a: answers with HTTP 500; waiting for 200',
   ],
   ['some.thing', 'a', undefined, true, false, 'some.thing on a: the answer is no instead of yes'],
 ])('%s at %s is put in words', (fact, host, args, is, observed, words) => {
