@@ -119,6 +119,8 @@ function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId
  * step is irreversible and at least one finished step has since been changed, for example to deploy a corrected release.
  */
 function wouldHarmProcedure({ run }: OpenApply, finished: ReadonlySet<StepId>, plan: Plan): boolean {
+  // Steps also differ after an upgrade of runbook, or when a value from the hosts has changed. Neither is a correction.
+  if (plan.from.playbook === run.plan.from.playbook) return true
   const stepsNow = new Map(plan.steps.map(step => [step.id, step]))
   const isOtherWorkNow = (step: Step): boolean => {
     const now = stepsNow.get(step.id)

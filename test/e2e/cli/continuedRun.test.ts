@@ -105,6 +105,14 @@ describe('a failed run whose step was corrected', () => {
     expect((await site.type('runbook plan own.yml')).text).not.toContain('RB0969')
   })
 
+  it('refuses to repeat a finished step that differs although nobody has edited the playbook', async () => {
+    const save = "{ name: Save, command: 'echo Save ${{ facts.before }} >> /log' }"
+    const { site } = await fail([save, TYPO], 'facts: { before: { argv: [cat, /log], default: empty } }\n')
+    const { code, text } = await site.type('runbook apply own.yml --yes', NO_TERMINAL)
+    expect([code, text]).toEqual([12, expect.stringContaining('RB0969')])
+    expect(readLog(site)).toBe('Save empty')
+  })
+
   it('refuses a finished step that was renamed', async () => {
     const { site } = await fail([logged('Save'), TYPO])
     editPlaybook(site, 'name: Save', 'name: Keep')
