@@ -1,6 +1,8 @@
 export async function resultWithinTimeout<T>(promise: Promise<T>, timeoutMs: number): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined
-  const timeout = new Promise<undefined>(resolve => (timer = setTimeout(resolve, timeoutMs, undefined)))
+  const timeout = new Promise<undefined>(
+    resolve => (timer = setTimeout(resolve, Math.max(0, timeoutMs), undefined)),
+  )
   try {
     return await Promise.race([promise, timeout])
   } finally {

@@ -19,7 +19,7 @@ export function createSteadyClock(wallMs = () => Date.now(), passedMs = () => pe
     passedMs,
     sleep: (ms, cancel) =>
       new Promise(resolve => {
-        const timer = setTimeout(resolve, ms)
+        const timer = setTimeout(resolve, Math.max(0, ms))
         cancel?.addEventListener('abort', () => clearTimeout(timer))
       }),
   }

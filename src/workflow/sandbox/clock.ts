@@ -19,7 +19,9 @@ export function createSkippingClock(real: Pick<Clock, 'now'>, startAheadMs: numb
   const wakeDue = (): void => {
     while (sleepers[0] !== undefined && sleepers[0].atMs <= now()) sleepers.shift()?.wake()
     clearTimeout(timer)
-    if (sleepers[0] !== undefined) timer = setTimeout(wakeDue, Math.min(60_000, sleepers[0].atMs - now()))
+    if (sleepers[0] === undefined) return
+    const remainingMs = Math.max(0, sleepers[0].atMs - now())
+    timer = setTimeout(wakeDue, Math.min(60_000, remainingMs))
   }
   return {
     now,
