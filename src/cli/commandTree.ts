@@ -129,3 +129,18 @@ export function splitCommandLine(argv: readonly string[]): TypedLine {
   const operands = words.slice(command?.name.split(' ').length ?? 0)
   return { command, operands, given: isHelp ? { ...given, help: true } : given }
 }
+
+/** The commands that need a playbook and change no host. */
+const READING_COMMANDS = [
+  ...['validate', 'plan', 'rehearse', 'status', 'config', 'graph', 'inventory', 'inspect', 'logs'],
+  ...['backup list', 'backup verify', 'lock status'],
+]
+
+/** True if the line names no playbook, and its command needs one but changes no host. Such a command may take the folder's only one. */
+export function isReadingWithoutFile({ command, operands, given }: TypedLine): boolean {
+  if (!command || ['f', 'file', 'playbook'].some(flag => flag in given)) return false
+  if (command.name === 'new') return operands.join(' ') === 'drill'
+  return (
+    READING_COMMANDS.includes(command.name) && operands.length === countRequiredOperands(command.entry) - 1
+  )
+}

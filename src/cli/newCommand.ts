@@ -32,7 +32,9 @@ export const newCommand = defineCommand({
   ],
   flagOverrides: {
     name: { describe: 'The name of the cluster or drill' },
-    playbook: { describe: 'The playbook that the drill is for' },
+    playbook: {
+      describe: 'The playbook that the drill is for; can also be given as in `runbook new drill FILE`',
+    },
     out: {
       describe:
         'The file to write; defaults to runbook.yml, drill.yml for a drill, or backup.agekey for a key',

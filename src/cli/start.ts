@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs'
 import { exits, CommandError, DefaultFileMissing, formatCommandError } from '../adapters/terminal/exit.ts'
+import { DEFAULT_PLAYBOOK } from '../adapters/terminal/options.ts'
 import { describeVersion } from '../adapters/terminal/package.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 
@@ -22,8 +24,11 @@ export async function start(argv: readonly string[]): Promise<number> {
 async function runCommandLine(argv: readonly string[]): Promise<number> {
   if (argv.length === 1 && ['--version', '-v', '-V', 'version'].includes(argv[0] ?? '')) return printVersion()
   // yargs is loaded here, where errors are reported: its import fails if the current folder is gone.
-  const [{ splitCommandLine }, { answerHelpRequest }, { parseCommandLine, runInvocation }] =
-    await Promise.all([import('./commandTree.ts'), import('./help.ts'), import('./parser.ts')])
+  const [
+    { isReadingWithoutFile, splitCommandLine },
+    { answerHelpRequest },
+    { parseCommandLine, runInvocation },
+  ] = await Promise.all([import('./commandTree.ts'), import('./help.ts'), import('./parser.ts')])
   const line = splitCommandLine(argv)
   if (line.given['version'] === true || line.given['V'] === true) return printVersion()
   const help = await answerHelpRequest(line, process.stdout.isTTY ? process.stdout.columns : 80)
@@ -31,10 +36,13 @@ async function runCommandLine(argv: readonly string[]): Promise<number> {
     process.stdout.write(help)
     return exits.ok
   }
-  const invocation = parseCommandLine(argv)
+  const mayLackPlaybook = isReadingWithoutFile(line) && !existsSync(DEFAULT_PLAYBOOK)
+  const playbook = mayLackPlaybook ? (await import('./unnamedPlaybook.ts')).findOnlyPlaybook() : undefined
+  const invocation = parseCommandLine(playbook === undefined ? argv : [...argv, `-f=${playbook}`])
   const { createProcessIo } = await import('./processIo.ts')
   const { color, input } = invocation.args
   const io = createProcessIo(color as boolean | undefined, input === false)
+  if (playbook !== undefined) io.err(`using ${playbook}, the only playbook in this folder\n`)
   if (!CHANGING_COMMANDS.some(name => `${invocation.name} `.startsWith(`${name} `)))
     return runInvocation(invocation, io)
   const [{ reportingInterruption }, { announcingEnd }] = await Promise.all([

@@ -1,14 +1,20 @@
 /**
- * Builds the hint for a user who named no playbook, when the default playbook does not exist but the folder has other playbooks.
+ * Helps a user who named no playbook, when the default playbook does not exist but the folder has other playbooks.
  */
 import type { DefaultFileMissing } from '../adapters/terminal/exit.ts'
+import { DEFAULT_PLAYBOOK } from '../adapters/terminal/options.ts'
 import { quote } from '../plan/quote.ts'
 import { listFilesLike } from '../workflow/observe/environments.ts'
 import { listArgsBeforeSeparator, listOperands, splitCommandLine } from './commandTree.ts'
 
+export function findOnlyPlaybook(): string | undefined {
+  const playbooks = listFilesLike(DEFAULT_PLAYBOOK, '.')
+  return playbooks.length === 1 ? playbooks[0] : undefined
+}
+
 /**
  * Suggests the playbooks or drills in the current folder that the user may have meant. If there is just one, the hint shows the
- * user's command with that file filled in. We never pick the file automatically, because the command may change hosts.
+ * user's command with that file filled in. A command that may change hosts never picks the file itself, not even at a terminal.
  */
 export function adviseToNameFile(
   { file: defaultFile, help }: DefaultFileMissing,
@@ -27,7 +33,8 @@ export function adviseToNameFile(
   const words = listArgsBeforeSeparator(argv)
   const position = words.lastIndexOf(lastWord) + 1 || words.length
   const formatWithFile = (path: string): string => {
-    const fileWords = entry.flags.includes('playbook') ? ['-f', path] : [path]
+    const fileWords =
+      entry.flags.includes('playbook') && !(name === 'new' && operands.length > 0) ? ['-f', path] : [path]
     return ['runbook', ...argv.toSpliced(position, 0, ...fileWords)].map(word => quote(word)).join(' ')
   }
   if (others.length === 0)

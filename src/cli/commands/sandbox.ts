@@ -51,7 +51,7 @@ export async function sandboxUp(
   const sandbox = openSandbox(io)
   const path = join(sandbox.folder, sandbox.settings.playbook)
   const copy = [path, ...listBasesOfPlaybook(path)].map(file => relative(io.cwd, file)).join(' or ')
-  io.err(`the sandbox reads only its own copy of the playbook: edit ${copy}, not the original\n`)
+  io.err(`the sandbox reads only its own copy of the playbook:\n  edit ${copy}, not the original\n`)
   return sandboxStatus({ isBare: args.bare && settings === undefined }, io)
 }
 

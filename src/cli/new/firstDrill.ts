@@ -83,7 +83,7 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
     throw new CommandError(
       'usage',
       `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a service with a client and a backed-up folder or a spare member, so there is no failure to practise`,
-      'add replicas or a backup to the playbook, or name another one with --playbook',
+      'add replicas or a backup to the playbook, or name another one: runbook new drill FILE',
     )
   const drills = [
     ...scenarios,
@@ -103,7 +103,7 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   if (toFail && chosen === 'member-failures') return formatMemberFailuresDrill(toFail, name, cluster)
   const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
   const recovery = givesUp
-    ? `${formatDrillPhaseToDeclareDisaster(formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`))}
+    ? `${formatDrillPhaseToDeclareDisaster(formatInlineYaml(`Declare ${hosts.join(' and ')} permanently lost?`))}
   - recover: ${formatInlineYaml({ recipe: chosen, on: { hosts } })}
   - failback: { recipe: site-rejoin }`
     : `  - recover: { recipe: ${chosen} }`
