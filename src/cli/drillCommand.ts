@@ -26,6 +26,12 @@ export const drillCommand = defineCommand({
         'Run a drill and write its report. Exits with 18 if the drill missed an objective or ended early',
       positionals: drillFile,
       flags: ['mode', 'answers', 'yes', 'keep-copy', 'json', 'drills-dir', 'lock-timeout', 'set'],
+      flagOverrides: {
+        yes: {
+          describe:
+            "Start without confirmation, and agree to the drill's recovery. On real hosts, a decision is still prompted for if the recovery may lose data, or if the drill names who decides",
+        },
+      },
       requiredArguments: 'a drill',
       load: async () => (await import('./commands/drill.ts')).drillRun,
     }),

@@ -7,12 +7,14 @@ import { localUserName } from '../hosts/login/localUser.ts'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
 import { type AnswerType, parseAnswer } from '../plan/answers.ts'
-import type { Drill, Phase } from '../plan/drill.ts'
+import { type Drill, isRepairPhase, type Phase } from '../plan/drill.ts'
 import { decodeText } from '../plan/encoding.ts'
 import type { Json } from '../plan/step.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
 import { parseNonPlaybookYaml } from '../playbook/yaml.ts'
 import { type Answer, Unanswered } from './engine/context.ts'
+import { doesDrillUseBackups, type ValidDrill } from './load.ts'
+import { forecastLosses } from './losses.ts'
 
 /** Answers to a drill's prompts, read from a file instead of being typed. The key is the id of the phase that asks. */
 export type Answers = ReadonlyMap<string, Answer>
@@ -48,6 +50,25 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
       return [id, { by, answer, ...delay }]
     }),
   )
+}
+
+/**
+ * Adds the answers that `--yes` gives: it agrees in each `declare` phase, since the drill file already names the recovery and its
+ * hosts. On real hosts, a person must still decide if the file names that person, or if the recovery may lose data.
+ */
+export function withDecisionsConfirmed(answers: Answers, { drill, playbook }: ValidDrill): Answers {
+  const user = localUserName()
+  const mayLoseData =
+    doesDrillUseBackups(drill) ||
+    forecastLosses(drill, playbook.topology).length > 0 ||
+    drill.phases.some(phase => 'procedure' in phase || isRepairPhase(phase))
+  const namesPerson = (role: string): boolean => role !== 'lead' || getOwn(drill.roles, role) !== undefined
+  const isDecided = (phase: Phase): boolean => {
+    if (phase.kind !== 'declare' || drill.mode === 'tabletop' || drill.excluded.includes(user)) return false
+    return drill.mode === 'rehearse' || !(mayLoseData || phase.approve.some(namesPerson))
+  }
+  const yes = { by: `${user} (--yes)`, answer: true }
+  return new Map([...drill.phases.filter(isDecided).map(({ id }) => [id, yes] as const), ...answers])
 }
 
 export function needsHumanAnswer(phase: Phase, mode: Drill['mode']): boolean {

@@ -18,7 +18,7 @@ const reportFormats = {
     'report.json',
     (report: DrillReport) => `${escapeInvisibleInJson(JSON.stringify(report, null, 1))}\n`,
   ],
-  md: ['report.md', withVisibleCharacters(renderDrillMarkdown)],
+  md: ['report.md', withVisibleCharacters((report, _, earlier) => renderDrillMarkdown(report, earlier))],
   html: ['report.html', withVisibleCharacters(renderDrillHtml)],
   junit: ['report.xml', withVisibleCharacters(renderDrillJunit)],
   csv: ['report.csv', withVisibleCharacters(renderDrillCsv)],
@@ -55,7 +55,7 @@ function listEarlierIds({ id, folder }: DrillFolder): readonly string[] {
 }
 
 /** Builds the reports of recent earlier runs of this drill, oldest first. Skips runs in another mode or on another cluster. */
-function buildEarlierReports({ at, record }: SavedDrill): readonly DrillReport[] {
+export function buildEarlierReports({ at, record }: SavedDrill): readonly DrillReport[] {
   const reports: DrillReport[] = []
   for (const id of listEarlierIds(at).toReversed()) {
     if (reports.length === MAX_TREND_RUNS - 1) break
@@ -79,7 +79,7 @@ function parseDrillName(id: string): string {
 
 export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): string {
   const [, render] = reportFormats[format]
-  const earlier = format === 'html' ? buildEarlierReports(saved) : []
+  const earlier = format === 'html' || format === 'md' ? buildEarlierReports(saved) : []
   return render(buildSavedDrillReport(saved), saved.journal.events, earlier)
 }
 
@@ -94,6 +94,6 @@ export function writeDrillReports(
     writeFileSync(join(folder, name), render(report, saved.journal.events, earlier), { mode: 0o600 })
   const [page] = reportFormats.html
   const others = Object.values(reportFormats).flatMap(([name]) => (name === page ? [] : name))
-  const location = `${relative(io.cwd, join(folder, page))}\n  in the same folder: ${others.join(', ')}`
-  return { location, summary: renderDrillSummary(report, io.outStyle) }
+  const location = `${relative(io.cwd, join(folder, page))}\n  beside it: ${others.join(', ')}`
+  return { location, summary: renderDrillSummary(report, io.outStyle, earlier) }
 }

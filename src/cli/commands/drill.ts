@@ -6,7 +6,13 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { handleInterrupts, reportAndExitNow } from '../../adapters/terminal/signals.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
-import { needsHumanAnswer, readAnswers, requireAnswers } from '../../drills/answers.ts'
+import {
+  type Answers,
+  needsHumanAnswer,
+  readAnswers,
+  requireAnswers,
+  withDecisionsConfirmed,
+} from '../../drills/answers.ts'
 import type { PhasePlan } from '../../drills/engine/context.ts'
 import { computeDrillMetrics, evaluateObjectives } from '../../drills/engine/metrics.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
@@ -56,6 +62,7 @@ import { lockableHosts } from '../../compile/usedHosts.ts'
 
 interface DrillArgs {
   readonly answers?: string
+  readonly yes?: boolean
   readonly json?: boolean
   readonly drillsDir: string
   readonly lockTimeout?: string
@@ -64,14 +71,13 @@ interface DrillArgs {
 interface DrillRunArgs extends DrillArgs {
   readonly file: string
   readonly mode?: string
-  readonly yes: boolean
   readonly keepCopy?: boolean
 }
 
 export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   const written = await loadValidDrill(args.file, io, args.mode)
   requireSpareHostsIfIsolated(written)
-  const answers = readAnswers(args.answers, io)
+  const answers = collectAnswers(written, args, io)
   const isOnRealHosts = affectsRealHosts(written.drill)
   if (isOnRealHosts) refusePullRequestTargetJob(io.env)
   const asksOnCall = isOnRealHosts && written.drill.require.includes('on-call-acked')
@@ -106,6 +112,11 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   return executeDrill(loaded, drillFolder, undefined, args, io).catch((error: unknown) =>
     rethrowWithHelpIfJournalUnwritable(error, loaded, drillFolder.id),
   )
+}
+
+function collectAnswers(loaded: ValidDrill, { answers: file, yes }: DrillArgs, io: Io): Answers {
+  const answers = readAnswers(file, io)
+  return yes ? withDecisionsConfirmed(answers, loaded) : answers
 }
 
 function withoutWipe(loaded: ValidDrill): ValidDrill {
@@ -244,7 +255,7 @@ async function executeDrill(
   const journal = openJournal(drillFolder.journal, resumedJournal)
   const past = resumedJournal?.events ?? []
   const events: Event[] = [...past]
-  const answers = readAnswers(args.answers, io)
+  const answers = collectAnswers(loaded, args, io)
   const display = openDrillDisplay(drill, past, io)
   const interrupt = handleInterrupts(
     () =>

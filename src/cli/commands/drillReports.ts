@@ -4,17 +4,17 @@ import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatInventoryFlag, rememberInventoryFlag } from '../../adapters/terminal/inventoryFlag.ts'
-import { countLostWrites, type DrillMetrics, getRtoSeconds } from '../../drills/engine/metrics.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
 import { rememberFlagsOfDrill, readAllDrills, readSavedDrill } from '../../drills/folder.ts'
 import { loadValidDrill } from '../../drills/load.ts'
 import { countDaysSinceLastCompletedDrill, buildDrillReportsForCluster } from '../../drills/overdue.ts'
+import { wrapForTerminal } from '../../drills/report/display.ts'
 import { renderDrillSummary } from '../../drills/report/formats.ts'
-import { formatSeconds } from '../../drills/report/phrases.ts'
-import type { DrillReport } from '../../drills/report/report.ts'
+import { renderDrillHistory } from '../../drills/report/history.ts'
 import {
   renderSavedDrill,
   type ReportFormat,
+  buildEarlierReports,
   buildSavedDrillReport,
   writeDrillReports,
 } from '../../drills/reports.ts'
@@ -22,7 +22,6 @@ import { signDrillFiles, verifyDrillSignature } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { drillModes } from '../../plan/drill.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
-import { alignColumns } from '../../views/layout.ts'
 import { redirectResult } from '../../workflow/plans/planFile.ts'
 
 interface DrillsDirArgs {
@@ -114,11 +113,14 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
     out(signDsseEnvelope(statement, resolve(io.cwd, args.key)))
     return exits.ok
   }
-  out(
-    args.format === 'text'
-      ? renderDrillSummary(buildSavedDrillReport(savedDrill), outStyle)
-      : renderSavedDrill(savedDrill, args.format),
-  )
+  if (args.format === 'text') {
+    const summary = renderDrillSummary(
+      buildSavedDrillReport(savedDrill),
+      outStyle,
+      buildEarlierReports(savedDrill),
+    )
+    out(args.out === undefined && io.isScreen ? wrapForTerminal(summary, io) : summary)
+  } else out(renderSavedDrill(savedDrill, args.format))
   return exits.ok
 }
 
@@ -147,50 +149,8 @@ export function drillHistory(
     io.out(`no drill${args.name === undefined ? '' : ` '${args.name}'`} has been run here yet\n`)
     return exits.ok
   }
-
-  const rows = drillReports.map(report => {
-    const before = drillReports.findLast(
-      other =>
-        other.name === report.name &&
-        other.mode === report.mode &&
-        other.id < report.id &&
-        other.outcome === 'done',
-    )
-    const formatWithTrend = (measure: (figures: DrillMetrics) => number | null): string =>
-      formatSeconds(measure(report.figures)) +
-      formatTrend(measure(report.figures), before && measure(before.figures))
-    return [
-      report.id,
-      report.mode,
-      report.outcome,
-      describeObjectives(report),
-      formatWithTrend(figures => getRtoSeconds(figures, 'pull')),
-      formatWithTrend(figures => getRtoSeconds(figures, 'push')),
-      formatWithTrend(figures => figures.restore?.seconds ?? figures.workSeconds),
-      describeLostWrites(report.figures),
-    ]
-  })
-  const head = ['drill', 'mode', 'outcome', 'objectives', 'pull', 'push', 'work', 'lost']
-  io.out(`${alignColumns([head, ...rows]).join('\n')}\n`)
+  io.out(renderDrillHistory(drillReports, io.outStyle))
   return exits.ok
-}
-
-function describeObjectives({ outcome, passed, objectives }: DrillReport): string {
-  if (outcome === 'not ended') return 'open'
-  if (objectives.some(({ met }) => met === false)) return 'MISSED'
-  return passed === true ? 'passed' : 'unknown'
-}
-
-function describeLostWrites(figures: DrillMetrics): string {
-  const { losses } = figures
-  const count = countLostWrites(figures)
-  if (losses.length > 0 && losses.every(({ unknown }) => unknown === 0)) return String(count)
-  return count === 0 ? 'unknown' : `at least ${count}`
-}
-
-function formatTrend(now: number | null, before: number | null | undefined): string {
-  if (now === null || before === null || before === undefined || now === before) return ''
-  return now > before ? ` (+${formatSeconds(now - before)})` : ` (-${formatSeconds(before - now)})`
 }
 
 /** Checks that each drill was completed within its configured interval. Exit code 18 means that a drill is overdue. */

@@ -141,9 +141,3 @@ export async function sleepUnlessStopped(
     await runtime.clock.sleep(Math.min(remainingMs, maxSleepMs))
   }
 }
-
-export function formatQuorumMemberCounts(groups: GroupCounts): string {
-  return Object.entries(groups)
-    .map(([name, { up, members }]) => `${name} ${up}/${members}`)
-    .join(', ')
-}

@@ -5,14 +5,13 @@ import type { HostName, Json } from '../../plan/step.ts'
 import { type ActiveFault, filterEventsOfRun } from './state.ts'
 import {
   type Answer,
-  formatQuorumMemberCounts,
   type PhaseContext,
   sleepUnlessStopped,
   PhaseEnd,
   type PhasePlan,
   pollUntil,
 } from './context.ts'
-import { getObservedFaults, readHostFaults } from './watch.ts'
+import { formatQuorumMemberCounts, getObservedFaults, readHostFaults } from './watch.ts'
 import { executePlan } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { monotonicMs } from '../../run/runtime.ts'

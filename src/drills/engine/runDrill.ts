@@ -1,11 +1,11 @@
 import type { Drill, Phase } from '../../plan/drill.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
 import { type CanaryContext, startCanaries, runCanaryOnce } from './canaries.ts'
 import { verifyCanaryWrites } from './verifyWrites.ts'
 import { runPhase, undoActiveFaults } from './phase.ts'
 import {
   type DrillContext,
-  formatQuorumMemberCounts,
   type GuardResult,
   type PhaseContext,
   PhaseEnd,
@@ -14,7 +14,13 @@ import {
 } from './context.ts'
 import { DrillRecorder } from './recorder.ts'
 import { computeDrillState, filterEventsOfRun, listRestoredBackups } from './state.ts'
-import { createDrillMonitor, type DrillMonitor, formatAbortRule, type GroupCounts } from './watch.ts'
+import {
+  createDrillMonitor,
+  type DrillMonitor,
+  formatAbortRule,
+  formatQuorumMemberCounts,
+  type GroupCounts,
+} from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { isObject } from '../../plan/check.ts'
 
@@ -228,7 +234,7 @@ async function checkPreconditions(context: PhaseContext, recorder: DrillRecorder
   const willInjectFault = drill.mode !== 'readiness' && drill.phases.some(({ kind }) => kind === 'fault')
   const rule = monitor.findViolatedQuorumRule()
   if (rule && willInjectFault) {
-    const reason = `fewer than ${rule.below} of ${rule.quorum} are up before any fault`
+    const reason = `${nameQuorums([rule.quorum ?? ''])}: fewer than ${rule.below} are healthy before any fault`
     recorder.abort(reason)
     throw new PhaseEnd('failed', reason)
   }
@@ -252,13 +258,16 @@ function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardR
  */
 function describeMissingMembers({ quorums }: DrillContext, counts: GroupCounts): readonly string[] {
   const tooSmall = quorums.filter(({ name, voters }) => hasFewerMembersThan(voters.length, counts[name]))
-  return tooSmall.map(({ name, voters }) => `${name} should have ${voters.length} members`)
+  return tooSmall.map(({ name, voters }) => `${nameQuorums([name])} should have ${voters.length} members`)
 }
 
 function describeOtherVoters(inPlaybook: GroupCounts, allVoters: GroupCounts = {}): readonly string[] {
   return Object.entries(allVoters)
     .filter(([name, { up, members }]) => up < members && hasFewerMembersThan(members, inPlaybook[name]))
-    .map(([name, { up, members }]) => `${name} ${up}/${members} with those that the playbook does not name`)
+    .map(
+      ([name, { up, members }]) =>
+        `${nameQuorums([name])}: ${up} of ${members} healthy, counting members that the playbook does not name`,
+    )
 }
 
 function hasFewerMembersThan(expected: number, quorum: GroupCounts[string] | undefined): boolean {

@@ -2,6 +2,7 @@ import { mapValues } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { type AbortRule, countSuccessesNeeded, type Drill, type Service } from '../../plan/drill.ts'
 import { countNeededMembers, computeQuorumMargins } from '../../plan/quorum.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { uniqueQueries } from '../../plan/refs.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
 import type { DrillEvent } from '../../run/drillEvent.ts'
@@ -11,6 +12,22 @@ import type { ActiveFault } from './state.ts'
 
 export interface GroupCounts {
   readonly [name: string]: { readonly up: number; readonly members: number }
+}
+
+/**
+ * Says how many members of each quorum are healthy. A member that runs is not healthy while its quorum is lost, and a stopped host
+ * cannot tell whether a recovery has removed it. So this claims neither that members are off, nor how many are still listed.
+ * @param before the counts before the first fault
+ */
+export function formatQuorumMemberCounts(groups: GroupCounts, before: GroupCounts = {}): string {
+  const describe = ([name, { up, members }]: readonly [string, GroupCounts[string]]): string => {
+    const wanted = Math.max(members, before[name]?.members ?? 0)
+    if (up === 0) return 'down, no member can serve'
+    return up < wanted ? `${up} healthy, should be ${wanted}` : `${up} of ${wanted} healthy`
+  }
+  return [...Map.groupBy(Object.entries(groups), describe)]
+    .map(([state, quorums]) => `${nameQuorums(quorums.map(([name]) => name))}: ${state}`)
+    .join('; ')
 }
 
 /** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
@@ -174,7 +191,7 @@ function createProblemTracker({ phases }: Drill) {
         for (const [name, { up, members }] of Object.entries(event.groups)) {
           // A cluster that is completely down reports 0 members, so expect at least as many members as before the drill.
           const wanted = Math.max(members, baseline?.[name]?.members ?? 0)
-          if (up < wanted) first ??= `${name}: ${up} of ${wanted} are up`
+          if (up < wanted) first ??= formatQuorumMemberCounts({ [name]: { up, members: wanted } })
         }
     },
     first: () => first,
@@ -222,6 +239,8 @@ function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
 export function formatAbortRule(rule: AbortRule): string {
   const { canary: service, below: minMembersUp = 1, quorum = '', forSeconds } = rule
   const condition =
-    service === undefined ? `fewer than ${minMembersUp} of ${quorum} are up` : `${service} fails`
+    service === undefined
+      ? `${nameQuorums([quorum])}: fewer than ${minMembersUp} are healthy`
+      : `${service} fails`
   return `${condition} for ${forSeconds} s`
 }

@@ -1,4 +1,5 @@
 import { countNeededMembers } from '../../plan/quorum.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { drillServices } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
 import { filterByKind } from '../engine/state.ts'
@@ -124,9 +125,9 @@ export function renderQuorumChart(report: DrillReport, events: readonly Event[],
       last = `${up}/${snapshot.groups[name]?.members ?? 0}`
     }
     const lowest = Math.min(...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))
-    return `<text x="4" y="${base - 18}">${escapeMarkup(truncate(name, 16))}</text><text class="small" x="4" y="${base - 4}">lowest ${lowest}, last ${last}</text><line class="majority" x1="${scale.left}" x2="${scale.right}" y1="${formatCoord(y(majority))}" y2="${formatCoord(y(majority))}"/><line class="base" x1="${scale.left}" x2="${scale.right}" y1="${base + 0.5}" y2="${base + 0.5}"/><path class="${lowest < majority ? 'line bad' : 'line'}" d="${path}"/>`
+    return `<text x="4" y="${base - 18}">${escapeMarkup(truncate(nameQuorums([name]), 16))}</text><text class="small" x="4" y="${base - 4}">lowest ${lowest}, last ${last}</text><line class="majority" x1="${scale.left}" x2="${scale.right}" y1="${formatCoord(y(majority))}" y2="${formatCoord(y(majority))}"/><line class="base" x1="${scale.left}" x2="${scale.right}" y1="${base + 0.5}" y2="${base + 0.5}"/><path class="${lowest < majority ? 'line bad' : 'line'}" d="${path}"/>`
   })
-  return renderTimeChart('Members of each quorum that were up', report, scale, names.length * row - 6, rows)
+  return renderTimeChart('Healthy members of each quorum', report, scale, names.length * row - 6, rows)
 }
 
 /** Draws the cluster, and marks the hosts that had a fault. */

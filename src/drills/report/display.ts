@@ -6,7 +6,7 @@ import type { Event } from '../../run/event.ts'
 import { asciiGlyphs, type ProgressRow, renderProgressFrame, unicodeGlyphs } from '../../views/frame.ts'
 import { wrapText } from '../../views/layout.ts'
 import { createScreen } from '../../views/screen.ts'
-import { formatQuorumMemberCounts } from '../engine/context.ts'
+import { formatQuorumMemberCounts, type GroupCounts } from '../engine/watch.ts'
 import { createDrillLogger } from './lines.ts'
 
 export interface DrillDisplay {
@@ -94,6 +94,7 @@ class DrillProgress {
   /** The steps of the current phase. */
   #steps = new Map<string, { readonly title: string; state: 'waiting' | 'running' | 'ended' }>()
   #quorums: readonly string[] = []
+  #firstCounts: GroupCounts | undefined
 
   constructor({ phases }: Drill) {
     for (const { id, title } of phases)
@@ -110,7 +111,8 @@ class DrillProgress {
     this.lastEventMs = Date.parse(event.at)
     this.startedMs ??= this.lastEventMs
     if (event.kind === 'canary' && event.ok !== null) this.#services.set(event.service, event.ok)
-    if (event.kind === 'quorums') this.#quorums = [formatQuorumMemberCounts(event.groups)]
+    if (event.kind === 'quorums')
+      this.#quorums = [formatQuorumMemberCounts(event.groups, (this.#firstCounts ??= event.groups))]
     if (event.kind === 'planned')
       this.#steps = new Map(event.steps.map(({ step, title }) => [step, { title, state: 'waiting' }]))
     const step = 'step' in event ? this.#steps.get(event.step) : undefined

@@ -12,19 +12,27 @@ import {
   pickDrillConditions,
 } from './content.ts'
 import { formatMeasuredValue, listMeasurements, RTO_AND_RPO } from './measurements.ts'
+import { compareWithPreviousRun } from './trend.ts'
 import { formatProofStatus } from '../../run/drillEvent.ts'
 import { alignColumns, type Style, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
 import { escapeXml } from '../../views/markup.ts'
 
-export function renderDrillSummary(unescapedReport: DrillReport, style: Style): string {
+export function renderDrillSummary(
+  unescapedReport: DrillReport,
+  style: Style,
+  earlier: readonly DrillReport[] = [],
+): string {
   const report = escapeStringsDeep(unescapedReport)
   const whyUnmeasured = explainWhyNothingWasMeasured(report)
   const findings = listFindingsToShow(report).map(finding => `- ${finding}`)
+  const { heading = '', changes = [] } = compareWithPreviousRun(report, earlier) ?? {}
+  const trend = changes.map(({ name, change }) => `${name} ${change}`).join(', ')
   return [
     `${style.bold(formatDrillHeadline(report))}: ${describeDrillResult(report)} (${report.mode})`,
     ...wrapText(describeDrillCircumstances(report), style.columns),
     ...(whyUnmeasured === undefined ? renderResults(report, style) : [style.bold(whyUnmeasured)]),
+    ...renderSection(heading, trend === '' ? [] : wrapText(trend, style.columns - 2)),
     ...renderSection('Findings', findings),
     '',
   ].join('\n')

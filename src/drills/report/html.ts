@@ -27,12 +27,12 @@ export function renderDrillHtml(
       blocks,
     }
   }
-  return renderDocumentHtml(buildDrillDocument(report, withChart), CHART_STYLE)
+  return renderDocumentHtml(buildDrillDocument(report, withChart, earlier), CHART_STYLE)
 }
 
 const LEGENDS: { readonly [chart in NonNullable<DrillSection['chart']>]?: string } = {
   canary: 'Each bar is a test request. Short green bars succeeded, and tall red bars failed.',
-  quorum: 'The solid line is the number of members that were up. Below the dashed line, the quorum is lost.',
+  quorum: 'The solid line is the number of healthy members. Below the dashed line, the quorum is lost.',
 }
 
 const CHART_STYLE = `${BOTH_WIDTHS_STYLE}

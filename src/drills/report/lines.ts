@@ -1,7 +1,7 @@
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
-import { formatQuorumMemberCounts } from '../engine/context.ts'
 import { type EventOfKind, secondsBetween } from '../engine/state.ts'
+import { formatQuorumMemberCounts, type GroupCounts } from '../engine/watch.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { formatDuration } from '../../views/layout.ts'
@@ -12,6 +12,7 @@ import { describeProof } from '../../run/drillEvent.ts'
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
   const lastResults = new Map<string, boolean>()
   let titlesByStep = new Map<string, string>()
+  let firstCounts: GroupCounts | undefined
   let loggedCounts = ''
   let phaseStartedAt = ''
   return event => {
@@ -58,7 +59,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return log(`   ${event.service} ${lastResult === false ? 'works again' : 'works'}`)
       }
       case 'quorums': {
-        const counts = formatQuorumMemberCounts(event.groups)
+        const counts = formatQuorumMemberCounts(event.groups, (firstCounts ??= event.groups))
         if (counts === loggedCounts) return
         loggedCounts = counts
         return log(`   ${counts}`)

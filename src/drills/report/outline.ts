@@ -13,6 +13,8 @@ import {
   listMilestones,
 } from './content.ts'
 import { formatMeasuredValue, listMeasurements, RTO_AND_RPO } from './measurements.ts'
+import { compareWithPreviousRun } from './trend.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { formatProofStatus } from '../../run/drillEvent.ts'
 import {
   type Block,
@@ -37,6 +39,7 @@ export interface DrillSection extends Section {
 export function buildDrillDocument(
   report: DrillReport,
   withChart: (section: DrillSection) => Section,
+  earlier: readonly DrillReport[],
 ): ReportDocument {
   return {
     title: formatDrillHeadline(report),
@@ -44,11 +47,11 @@ export function buildDrillDocument(
     // A simulation proves nothing about real hosts, so do not show a simulated drill as passed (in green).
     passed: report.simulated && report.passed === true ? undefined : report.passed,
     introduction: [...listInterventions(report), describeDrillCircumstances(report)],
-    sections: buildDrillOutline(report).map(withChart),
+    sections: buildDrillOutline(report, earlier).map(withChart),
   }
 }
 
-function buildDrillOutline(report: DrillReport): readonly DrillSection[] {
+function buildDrillOutline(report: DrillReport, earlier: readonly DrillReport[]): readonly DrillSection[] {
   const { shortcomings } = report
   const whyUnmeasured = explainWhyNothingWasMeasured(report)
   const findings = listFindingsToShow(report)
@@ -60,22 +63,22 @@ function buildDrillOutline(report: DrillReport): readonly DrillSection[] {
     by,
   ])
   const guards = report.guards.map(({ guard, ok, detail }) => [guard, formatGuardResult(ok), detail])
-  const earlier = shortcomings?.map(({ what, owner, due }) => [what, owner, due])
+  const open = shortcomings?.map(({ what, owner, due }) => [what, owner, due])
   const controls = report.controls.map(control => [control, 'this report is supporting evidence'])
   const sections = [
     ...(whyUnmeasured === undefined ? buildResultSections(report) : [section('Result', whyUnmeasured)]),
     findings.length > 0 && section('Findings', { items: findings }),
     whyUnmeasured === undefined && buildTimelineSection(report),
     buildQuorumSection(report),
-    whyUnmeasured === undefined && ({ ...section('Trend'), chart: 'trend' } as const),
+    whyUnmeasured === undefined && buildTrendSection(report, earlier),
     { ...section('The cluster'), chart: 'topology' },
     buildPhaseSection(report.phases),
     faults.length > 0 &&
       section('Faults', table(['fault', 'host', 'injected (UTC)', 'undone (UTC)', 'undone by'], faults)),
     guards.length > 0 && section('Guards', table(['guard', 'result', 'details'], guards)),
     buildStepSection(report.phases),
-    earlier !== undefined &&
-      section('Shortcomings of earlier drills', table(['shortcoming', 'owner', 'due'], earlier)),
+    open !== undefined &&
+      section('Shortcomings of earlier drills', table(['shortcoming', 'owner', 'due'], open)),
     controls.length > 0 && section('Controls', table(['control', 'status'], controls), CONTROLS_DISCLAIMER),
     section('Provenance', buildProvenanceTable(report)),
   ] as const
@@ -112,6 +115,19 @@ function buildResultSections(report: DrillReport): readonly DrillSection[] {
   return sections.filter(candidate => candidate !== false)
 }
 
+function buildTrendSection(report: DrillReport, earlier: readonly DrillReport[]): DrillSection {
+  const comparison = compareWithPreviousRun(report, earlier)
+  if (!comparison) return { ...section('Trend'), chart: 'trend' }
+  const rows = comparison.changes.map(({ name, before, seconds, change }) => [
+    name,
+    formatSeconds(before),
+    formatSeconds(seconds),
+    change,
+  ])
+  const changes = table(['measurement', 'that run', 'this run', 'change'], rows)
+  return { ...section('Trend', `${comparison.heading}:`, changes), chart: 'trend' }
+}
+
 function buildTimelineSection(report: DrillReport): DrillSection {
   const rows = listMilestones(report).map(({ label, at }) => [
     formatTime(at),
@@ -123,8 +139,12 @@ function buildTimelineSection(report: DrillReport): DrillSection {
 }
 
 function buildQuorumSection({ groups: { before, after } }: DrillReport): DrillSection {
-  const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
-  const chartAsText = table(['quorum', 'members up before', 'members up after'], rows)
+  const rows = Object.entries(before).map(([name, counts]) => [
+    nameQuorums([name]),
+    counts,
+    after[name] ?? 'not known',
+  ])
+  const chartAsText = table(['quorum', 'healthy before the drill', 'healthy after the drill'], rows)
   return { ...section('Quorums'), chart: 'quorum', ...(rows.length > 0 && { chartAsText }) }
 }
 

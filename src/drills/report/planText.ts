@@ -2,6 +2,7 @@ import { mapValues } from '../../plan/collections.ts'
 import { type Drill, nameStage, type Phase } from '../../plan/drill.ts'
 import { cannotBeUndone } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
+import { nameQuorums } from '../../plan/quorumNames.ts'
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
@@ -211,18 +212,18 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, style: Style):
   }
   const names = [...new Set(report.phases.flatMap(phase => Object.keys(phase.groups)))]
   if (names.length > 0) {
-    lines.push('', 'Quorum timeline (up/members at the end of a phase; low: the minimum during it)')
-    const rows = report.phases
-      .filter(phase => Object.keys(phase.groups).length > 0)
-      .map(phase => [
-        phase.id,
-        ...names.map(name => {
-          const group = phase.groups[name]
-          if (group === undefined) return ''
-          return `${group.up}/${group.members}${group.lowest < group.up ? ` (low ${group.lowest})` : ''}`
-        }),
-      ])
-    lines.push(...alignColumns([['after', ...names], ...rows]).map(line => `  ${line}`))
+    lines.push('', 'Quorum timeline (healthy/members after each phase; low: the minimum during it)')
+    const phases = report.phases.filter(phase => Object.keys(phase.groups).length > 0)
+    const formatCell = ({ groups }: PhasePreview, name: string): string => {
+      const group = groups[name]
+      if (group === undefined) return ''
+      return `${group.up}/${group.members}${group.lowest < group.up ? ` (low ${group.lowest})` : ''}`
+    }
+    const formatColumn = (name: string): string => phases.map(phase => formatCell(phase, name)).join()
+    // Quorums with the same counts share a column.
+    const columns = [...Map.groupBy(names, formatColumn).values()]
+    const rows = phases.map(phase => [phase.id, ...columns.map(([name = '']) => formatCell(phase, name))])
+    lines.push(...alignColumns([['after', ...columns.map(nameQuorums)], ...rows]).map(line => `  ${line}`))
   }
   const services = report.expected.services.map(
     metrics =>

@@ -1,12 +1,36 @@
-import { formatDuration } from '../../views/layout.ts'
+import { formatDuration, formatUtcTime } from '../../views/layout.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 import { wrapSvg } from '../../views/pictureSvg.ts'
+import { listMeasurements } from './measurements.ts'
 import { formatSeconds } from './phrases.ts'
 import type { DrillReport } from './report.ts'
 
 export const MAX_TREND_RUNS = 12
 
 type Run = Pick<DrillReport, 'id' | 'startedAt' | 'outcome' | 'objectives'>
+
+const isRtoOrRpo = (name: string): boolean => /^R[TP]O /.test(name)
+
+/** Formats how a measurement has changed, as in '+12s'. Returns undefined if one of the two values is unknown. */
+export function formatChange(now: number | null, before: number | null | undefined): string | undefined {
+  if (now === null || before === null || before === undefined) return undefined
+  if (Math.abs(now - before) < 0.05) return 'unchanged'
+  return `${now > before ? '+' : '-'}${formatDuration(Math.abs(now - before))}`
+}
+
+/** Compares each RTO and RPO with the newest of the earlier runs that was completed. Returns undefined if there is none. */
+export function compareWithPreviousRun(report: DrillReport, earlier: readonly DrillReport[]) {
+  const previous = earlier.findLast(({ outcome }) => outcome === 'done')
+  if (!previous) return undefined
+  const measuredBefore = listMeasurements(previous)
+  const changes = listMeasurements(report).flatMap(({ name, seconds }) => {
+    const before = measuredBefore.find(one => one.name === name)?.seconds
+    const change = isRtoOrRpo(name) ? formatChange(seconds, before) : undefined
+    return change === undefined ? [] : { name, before, seconds, change }
+  })
+  const heading = `Compared with the last completed run (${formatUtcTime(previous.startedAt)})`
+  return changes.length === 0 ? undefined : { heading, changes }
+}
 
 const PANEL_HEIGHT = 150
 const BAR_HEIGHT = 80
@@ -18,7 +42,7 @@ const MIN_COLUMN_WIDTH = 58
  * fit the width, and a line for the target.
  */
 export function renderTrendChart(runs: readonly Run[], width: number): string {
-  const objectives = runs.at(-1)?.objectives.filter(({ objective }) => /^R[TP]O /.test(objective)) ?? []
+  const objectives = runs.at(-1)?.objectives.filter(({ objective }) => isRtoOrRpo(objective)) ?? []
   if (runs.length < 2 || objectives.length === 0) return ''
   const shown = runs.slice(-Math.floor(width / MIN_COLUMN_WIDTH))
   const panels = objectives.map(

@@ -81,6 +81,20 @@ describe("a drill is judged against production's playbook", () => {
     ])
   })
 
+  it('compares a second run with the first, and lists both in 80 columns', async () => {
+    const site = await open()
+    await succeed(site, NEW_DRILL)
+    expect((await succeed(site, DRILL)).stdout).not.toContain('Compared with')
+    expect((await succeed(site, DRILL)).stdout).toMatch(
+      /Compared with the last completed run.*\n.*RPO backup \+\d/,
+    )
+    const report = await succeed(site, 'runbook drill report --format md')
+    expect(report.stdout).toMatch(/## Trend[^#]*\| RPO backup \|.*\| \+\d/)
+    const { stdout } = await succeed(site, 'runbook drill history')
+    expect(stdout).toMatch(/time to restore: [^(]*\n.*\(isolated\)[^]*time to restore: .* \(/)
+    expect(stdout).not.toMatch(/.{81}/)
+  })
+
   it("names the task's error in its summary and its report if a service does not start", async () => {
     const site = await open()
     await succeed(site, NEW_DRILL)

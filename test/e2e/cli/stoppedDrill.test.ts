@@ -5,7 +5,7 @@ import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { installForTest, succeed } from './operated.ts'
 
 const FAULT = '{ fault: { faults: [{ do: stop-engine, on: { host: d3 }, undoAfter: 1h }] } }'
-const QUESTION = '{ declare: { prompt: Ready? } }'
+const QUESTION = '{ declare: { prompt: Ready?, approve: [ann] } }'
 
 /** Runs a drill whose operator declines at its question. */
 async function stopDrill(phases: readonly string[]) {
@@ -21,6 +21,19 @@ phases: [${phases.join(', ')}, { recover: { recipe: undo } }]
   expect(code, text).not.toBe(exits.ok)
   return { site, text }
 }
+
+it('lets --yes decide, unless the drill names who decides or may lose data', async () => {
+  const site = await installForTest('dtr-ha')
+  const run = async (question: string, recipe: string) => {
+    const phases = `[${question}, ${FAULT}, { recover: { recipe: ${recipe} } }]`
+    const head = 'drill: 1\nname: replica\ncluster: dtr-ha.yml\nroles: { operator: ann }'
+    writeFileSync(join(site.folder, 'drill.yml'), `${head}\nphases: ${phases}\n`)
+    return (await site.type('runbook drill run drill.yml --mode live --yes', 'n')).text
+  }
+  expect(await run('{ declare: { approve: [lead] } }', 'undo')).toMatch(/declared by \S+ \(--yes\).*drill ended: done/s)
+  expect(await run('{ declare: { approve: [lead] } }', 'repair')).toContain('said no')
+  expect(await run('{ declare: { approve: [operator] } }', 'undo')).toContain('ann said no')
+})
 
 it('says that a drill which stopped before its fault broke nothing, and advises no emergency stop', async () => {
   const { site, text } = await stopDrill([QUESTION, FAULT])

@@ -26,7 +26,7 @@ it("lists a folder's runs and drills with their plans, and judges no drill that 
   expect(await read('Drills')).toMatchObject([{ state: 'not ended', tone: 'plain' }])
   const captured = captureIo(released)
   drillHistory({ drillsDir: folders.drillsDir, json: false }, captured.io)
-  expect(captured.out).toMatch(/not ended +open /)
+  expect(captured.out).toMatch(/not ended,\s+objectives\s+open\n/)
 })
 
 it("keeps users' text on the page as text", () => {

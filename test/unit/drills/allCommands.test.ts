@@ -100,7 +100,7 @@ describe('the commands of drills', () => {
       rewritten.append(event.kind === 'drill-ended' ? { ...event, outcome: 'failed' } : event)
     rewritten.close()
     drillHistory({ drillsDir: failed, json: false }, io)
-    expect(takeOutput()).toMatch(/ failed +unknown .* unknown\n$/)
+    expect(takeOutput()).toMatch(/ failed, objectives unknown\n.* lost: unknown\n$/s)
   })
 
   it('are not resumed where one of another cluster may be meant', async () => {
@@ -280,7 +280,7 @@ phases:
     const run = async (answer: (asked: string, signal?: AbortSignal) => Promise<string>) => {
       const own = join(folder, 'asked')
       const code = await drillRun(
-        { file: asks, yes: true, drillsDir: own },
+        { file: asks, yes: false, drillsDir: own },
         // A rehearsal keeps pace with this clock while it asks, so its minutes must not be real ones.
         {
           ...io,

@@ -51,7 +51,7 @@ describe('a rehearsal at a terminal', () => {
 
   it('shows its progress', () => {
     expect(stripVTControlCharacters(drawn)).toMatch(
-      /\d\/6 phases of dtr-majority-loss \(rehearse\)[^]*DTR\s+database \d\/3/,
+      /\d\/6 phases of dtr-majority-loss \(rehearse\)[^]*DTR\s+database:\s+\d\s+(of\s+3\s+)?healthy/,
     )
   })
 

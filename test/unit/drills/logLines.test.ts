@@ -25,6 +25,23 @@ it.each([
   expect(logged).toEqual(lines.map(line => `00:00:00    pull ${line}\n`))
 })
 
+it('counts healthy members against the size before the drill, and does not call running members stopped', () => {
+  const logged: string[] = []
+  const log = createDrillLogger(text => logged.push(text.slice(9).trim()))
+  for (const [up, members] of [
+    [3, 3],
+    [0, 3],
+    [1, 3],
+    [1, 1],
+  ] as const)
+    log({ kind: 'quorums', at: '2027-01-01T00:00:00Z', groups: { 'DTR database': { up, members } } })
+  expect(logged).toEqual([
+    'DTR database: 3 of 3 healthy',
+    'DTR database: down, no member can serve',
+    'DTR database: 1 healthy, should be 3',
+  ])
+})
+
 it('logs steps by their titles, and faults by their hosts', () => {
   const logged: string[] = []
   const log = createDrillLogger(text => logged.push(text.slice(9).trim()))

@@ -46,7 +46,7 @@ describe('the names in a drill', () => {
     const { events } = await rehearse(writeDrill(guardQuorum('swarm')))
     expect(events.at(-1)).toMatchObject({
       outcome: 'aborted',
-      detail: 'fewer than 3 of swarm raft are up for 5 s',
+      detail: 'swarm managers: fewer than 3 are healthy for 5 s',
     })
   })
 
@@ -77,7 +77,7 @@ it('notices the second fault by its own effects, and says that the figures span 
   const { of, events } = await rehearse(writeDrill('', cutStorage + stopManager))
   expect(events.flatMap(event => (event.kind === 'detected' ? event.detail : []))).toEqual([
     expect.stringMatching(/^pu\w+ fails/),
-    expect.stringMatching(/2 of 3 are up$/),
+    expect.stringMatching(/2 healthy, should be 3$/),
   ])
   const source = { id: 'x', tool: '0', drill: of.drill, identity: of.identity, hosts: {}, journal: '' }
   expect(buildDrillReport(source, events).findings).toEqual([expect.stringContaining('span 2 fault phases')])
@@ -128,7 +128,7 @@ it('counts a manager that is cut off from the others as down', async () => {
   const { events } = await rehearse(writeDrill(guardQuorum('swarm'), cutOff))
   expect(events.at(-1)).toMatchObject({
     outcome: 'aborted',
-    detail: 'fewer than 3 of swarm raft are up for 5 s',
+    detail: 'swarm managers: fewer than 3 are healthy for 5 s',
   })
 })
 
