@@ -23,8 +23,8 @@ cluster: minimal.yml
 mode: live
 canaries: { from: m1 }
 phases:
-  - declare: { id: first }
-  - declare: { id: second }
+  - declare: { id: first, approve: [ann] }
+  - declare: { id: second, approve: [ann] }
 `,
   )
 })
