@@ -19,7 +19,7 @@ const ANSIBLE_FLAGS: readonly (readonly [spellings: string, help: string])[] = [
   ],
   ['--syntax-check', '`runbook validate` checks a playbook'],
   ['--list-tasks --list-hosts', '`plan --offline` lists the steps and their hosts'],
-  ['--list-tags', "tags stand under 'tags' on the playbook's steps, and --tags selects by them"],
+  ['--list-tags', "look for 'tags' on the playbook's steps; --tags selects steps by them"],
   ['--start-at-task', "`runbook resume` continues a run that stopped, and --only 'STEP' runs one step"],
   ['--forks', 'write --parallel'],
   ['-v', '`apply --verbose` logs every command and its output'],

@@ -92,7 +92,7 @@ export const restoreCommand = defineCommand({
   flagOverrides: {
     backup: {
       describe:
-        'The name of the backup; defaults to the newest complete backup in which the required data is neither marked nor damaged. If all later backups are marked or damaged, a full restore takes each volume from the newest backup with an intact copy of it',
+        'The name of the backup; defaults to the newest complete backup in which the required data is neither marked as suspect nor damaged. If all later backups are marked or damaged, a full restore takes each volume from the newest backup with an intact copy of it',
     },
     from: {
       describe:

@@ -342,7 +342,7 @@ export const commandTable: readonly CommandEntry[] = [
     },
     flags: ['playbook', 'write', 'stdin', 'one-off', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     takesCommand: true,
-    requiredArguments: 'a role or a host, and a command behind --',
+    requiredArguments: 'a role or a host, and a command after --',
     load: async () => (await import('./commands/exec.ts')).exec,
   }),
   inventoryCommand,

@@ -65,7 +65,7 @@ export const flags = {
   previous: stringFlag('The saved plan of the previous push'),
   base: stringFlag("The base branch's saved plan, to separate existing drift from the change"),
   'fail-on': {
-    describe: 'The condition that fails the check; errors always fail it',
+    describe: 'What in a plan makes the status check fail; errors always do',
     choices: ['error', 'irreversible', 'interrupts', 'changes'],
     default: 'error',
   },
@@ -155,7 +155,10 @@ export const flags = {
     'Like --check, but also save the responses to this file, with secrets, names and addresses removed',
   ),
   waive: stringFlag('Skip the failed DTR health check that the run reported; requires --reason'),
-  answer: { describe: 'Answer the question at which the run waits', choices: ['yes', 'no', 'skip', 'stop'] },
+  answer: {
+    describe: 'Answer the prompt that the run is waiting for',
+    choices: ['yes', 'no', 'skip', 'stop'],
+  },
   evidence: {
     ...stringFlag('With --answer yes: evidence for a manual step (NAME=VALUE); may be repeated'),
     repeats: 'list',

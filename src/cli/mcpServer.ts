@@ -34,7 +34,7 @@ export async function serveMcp(
     { name: 'runbook', version: packageVersion() },
     {
       capabilities: { tools: {} },
-      instructions: `Looks at clusters and changes nothing. Playbooks: ${served.map(({ file }) => file).join(', ')}. A change is planned here and carried out by a person: runbook apply.`,
+      instructions: `Reads the state of clusters and changes nothing. Playbooks: ${served.map(({ file }) => file).join(', ')}. A change is planned here and carried out by a person: runbook apply.`,
     },
   )
   server.setRequestHandler(ListToolsRequestSchema, () => ({ tools: mcpTools.map(toToolDefinition) }))
@@ -141,8 +141,8 @@ function validateToolArguments(
   if (playbook !== undefined && !served.some(({ file }) => file === playbook))
     throw new CommandError(
       'refused',
-      `${playbook} is not served here`,
-      `playbooks: ${names}; any other is given as 'text'`,
+      `${playbook} is not one of this server's files`,
+      `playbooks: ${names}; pass any other playbook as 'text'`,
     )
   return given
 }
@@ -161,7 +161,7 @@ function requirePlaybookUnchangedSinceStart(
     'refused',
     servedPlaybook
       ? `${servedPlaybook.file} has changed since this server was started`
-      : `${path} is not served here`,
+      : `${path} is not one of this server's files`,
     'a person must review the change and restart the server; until then, pass the playbook as text to plan it',
   )
 }

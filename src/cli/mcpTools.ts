@@ -29,7 +29,7 @@ export interface Tool {
 
 const PLAYBOOK = 'One of the playbooks that this server was started with, as `playbooks` names it'
 const TEXT =
-  'In place of `playbook`: the text of a playbook. No host is asked, and files that it names are not read'
+  'The text of a playbook, instead of `playbook`. No host is contacted, and files that the text names are not read'
 const drillsDir = '.runbook/drills'
 
 export const mcpTools: readonly Tool[] = [
@@ -117,7 +117,7 @@ export const mcpTools: readonly Tool[] = [
   {
     name: 'drill_report',
     description: 'Shows the full report of one disaster-recovery drill',
-    parameters: { drill: 'Its id, as `drills` names it; the newest without' },
+    parameters: { drill: 'The id of a drill, as listed by `drills`; defaults to the newest' },
     answer: ({ drill }, io) =>
       drillReportCommand({ ...(drill !== undefined && { drill }), format: 'md', sign: false, drillsDir }, io),
   },

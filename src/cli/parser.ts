@@ -73,7 +73,7 @@ export function parseCommandLine(argv: readonly string[]): Invocation {
   if (unread !== undefined && !entry.takesCommand)
     throw new CommandError(
       'usage',
-      `${command.name} takes nothing behind --, but got '${unread}'`,
+      `${command.name} takes no arguments after --, but got '${unread}'`,
       'remove the --',
     )
   const { set = [], file = [], ...values }: Args = parsed

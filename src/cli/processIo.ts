@@ -77,7 +77,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
           'unanswered',
           isInputDisabled(env)
             ? `--no-input was given, and this would be asked: ${text}`
-            : `nobody is there to answer: ${text}`,
+            : `there is no terminal to answer this prompt: ${text}`,
         )
       const reader = loadReadline().promises.createInterface({ input: process.stdin, output: stderr })
       openPrompt = reader

@@ -24,9 +24,9 @@ export const repairCommand = defineCommand({
     'give-up': { describe: 'Allow these hosts or sites (d3,w1) to be declared lost if they are unreachable' },
     out: {
       alias: ['o', 'save-plan'],
-      describe: 'With --dry-run: save the plan for the first stage, so that it can be approved',
+      describe: 'With --dry-run: save the plan for the first repair, so that it can be approved',
     },
-    plan: { describe: 'Run the first stage only if it matches this saved plan' },
+    plan: { describe: 'Run the first repair only if it matches this saved plan' },
     yes: {
       describe:
         'Skip the confirmation prompt. This alone never declares a host lost or restores a backup; see --give-up and --restore',

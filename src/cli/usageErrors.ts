@@ -79,7 +79,7 @@ export function createSurplusOperandError(command: Command, word: string, line: 
 function explainExecArguments({ operands: [where = ''] }: TypedLine): string {
   return /\.ya?ml$/.test(where)
     ? `name the hosts first, and the playbook with -f: runbook exec m1 -f ${where} -- docker ps`
-    : 'the command stands behind --: runbook exec m1 -- docker ps'
+    : 'put the command after --: runbook exec m1 -- docker ps'
 }
 
 const findFullName = (typed: string): string | undefined =>
@@ -121,7 +121,7 @@ function findUnknownFlagError(
       `${command?.name ?? 'runbook'} has no flag ${unknown}`,
       ['--yes', '-y'].includes(unknown) && validFlags.includes('--yes-name')
         ? "confirm in advance with the cluster's name: --yes-name NAME"
-        : `it belongs to ${owners.map(({ name }) => name).join(', ')}`,
+        : `that flag belongs to: ${owners.map(({ name }) => name).join(', ')}`,
     )
   const longFlags = validFlags.filter(flag => flag.startsWith('--'))
   const longFlagNames = longFlags.map(flag => flag.slice('--'.length))

@@ -121,7 +121,7 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   if (missing.length === 0 || io.interactive) return
   throw new CommandError(
     'unanswered',
-    `the drill asks a person in ${missing.map(id => `'${id}'`).join(', ')}, but there is no terminal to ask on`,
+    `the drill needs an answer for ${missing.map(id => `'${id}'`).join(', ')}, but there is no terminal to ask on`,
     'give the answers beforehand, with --answers FILE; nothing was done',
   )
 }
@@ -197,7 +197,7 @@ async function promptForValue(label: string, type: AnswerType, io: Io): Promise<
 }
 
 function explainWhyPersonMayNotAnswer({ excluded: excludedPeople }: Drill, by: string): string | undefined {
-  return excludedPeople.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
+  return excludedPeople.includes(by) ? `${by} may not take part in this drill (roles.excluded)` : undefined
 }
 
 function describeAnswerTypeMismatch(phase: Phase, answer: Json): string | undefined {
@@ -206,7 +206,7 @@ function describeAnswerTypeMismatch(phase: Phase, answer: Json): string | undefi
   for (const [name, type] of Object.entries(phase.expect)) {
     const value = fields[name]
     const hasExpectedType = type === 'integer' ? Number.isInteger(value) : typeof value === type
-    if (!hasExpectedType) return `should have '${name}' as ${type}`
+    if (!hasExpectedType) return `needs a field '${name}' of type ${type}`
   }
   return undefined
 }

@@ -26,12 +26,12 @@ export function explainWhyEffectIsUnknown(
   topology: Topology,
 ): string | undefined {
   const faults = listFaults(phases)
-  const assumption = 'so it is assumed to be noticed, and to be gone after the recovery'
+  const assumption = 'so the drill assumes that the fault is detected, and that the recovery repairs it'
   if (faults.some(fault => fault.do === 'command'))
     return `simulated hosts do not run the command of a fault, ${assumption}`
   const isServedByCustomSteps = canaries.url !== undefined && topology.steps && !topology.stacks
   if (faults.length === 0 || !isServedByCustomSteps) return undefined
-  return `simulated hosts cannot tell what a fault does to ${canaries.url}, ${assumption}`
+  return `simulated hosts cannot predict how a fault affects ${canaries.url}, ${assumption}`
 }
 
 /**

@@ -105,7 +105,7 @@ export function readSavedDrill(drillsDir: string, id: string | undefined): Saved
     throw new CommandError(
       'refused',
       `the drill ${drillId} cannot be read: ${(error as Error).message}`,
-      'runbook drill stop FILE undoes what it may have left broken, and needs no journal',
+      "runbook drill stop FILE undoes the drill's active faults, and needs no journal",
     )
   }
 }

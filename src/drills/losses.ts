@@ -172,7 +172,7 @@ async function requireRestorableBackup(loss: Loss, check: BackupCheck): Promise<
   if (trustsArchives) return source
   const summary = await failOnStoreError(readBackupSummary(backups.store, source.set.set))
   const [problem] = await findSnapshotProblems(playbook, summary, 0, io)
-  if (problem) throw new CommandError('refused', `set ${summary.name} is refused: ${problem.text}`)
+  if (problem) throw new CommandError('refused', `backup ${summary.name} cannot be used: ${problem.text}`)
   return source
 }
 

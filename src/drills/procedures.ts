@@ -106,7 +106,7 @@ export async function loadProcedures(checked: readonly CheckedProcedure[], io: I
       procedures.set(phase, await loadPlaybookWithValues(relative(io.cwd, file), set, without, io))
     } catch (error) {
       if (!(error instanceof CommandError) || error.exit !== 'invalid') throw error
-      const help = `the drill's phase '${phase}' runs it, and gives its variables under 'with'`
+      const help = `the drill's phase '${phase}' runs this procedure; set its variables under 'with' in that phase`
       throw new CommandError('invalid', error.message, help)
     }
   }

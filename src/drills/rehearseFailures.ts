@@ -61,7 +61,7 @@ export async function rehearseDrillFaults(
     sampling.tell?.(++completed, sampledIndexes.length + pairs.length)
     const description = injected
       .map(({ kind, at }) => `${kind} at call ${at + 1}`)
-      .join(', then in what is left of it ')
+      .join(', then after the resume ')
     const result = await simulateDrill(loaded, simulation, injected, io)
     if (result.activeFaults.length > 0)
       stuck.push(
@@ -72,14 +72,17 @@ export async function rehearseDrillFaults(
   return {
     events: baseline.events,
     rehearsed: {
-      from: `hosts as ${loaded.playbook.topology.name} wants them`,
+      from: `hosts with ${loaded.playbook.topology.name} applied`,
       calls: baseline.calls,
       faults,
       injected: sampledIndexes.length,
       ...(pairs.length > 0 && { pairs: pairs.length }),
       seed: sampling.seed,
       inDoubt: endedEarly,
-      stuck: [...baseline.activeFaults.map(fault => `undisturbed, and still active: ${fault}`), ...stuck],
+      stuck: [
+        ...baseline.activeFaults.map(fault => `still active after a run without injected failures: ${fault}`),
+        ...stuck,
+      ],
       diverged: [],
       wrong: [],
     },

@@ -54,7 +54,7 @@ export function verifyDrillSignature(drill: DrillFolder, allowedSignersFile: str
       `the record of drill ${drill.id} was changed after ${name} signed it:\n${changed.join('\n')}`,
     )
   }
-  io.out(`${drill.id}: signed by ${name}, nothing was changed since\n`)
+  io.out(`${drill.id}: signed by ${name}, and unchanged since then\n`)
   return exits.ok
 }
 

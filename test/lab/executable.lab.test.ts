@@ -97,7 +97,9 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
     expect(await runInRoot('runbook schema playbook')).toBe(
       readFileSync(join(release, 'playbook.schema.json'), 'utf8'),
     )
-    expect(await runInRoot('runbook explain dtr.join')).toContain('As planned for playbooks/dtr-ha.yml')
+    expect(await runInRoot('runbook explain dtr.join')).toContain(
+      'Installing playbooks/dtr-ha.yml uses this step',
+    )
     expect(await runInRoot('runbook examples /usr/bin/runbook/none --debug 2>&1 || true')).toContain(
       '(src/adapters/',
     )

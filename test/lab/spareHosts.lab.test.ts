@@ -207,7 +207,7 @@ describe.skipIf(reason !== undefined)('a shop with a public client', { timeout: 
     // A claim ends two minutes after the drill.
     await pause(125_000)
     await spare.must('docker volume create precious && docker create --name wiki shop-base sh')
-    expect(await drill(12)).toMatch(/has put there: container wiki, volume precious =/)
+    expect(await drill(12)).toMatch(/created these: container wiki, volume precious =/)
     await spare.must('docker volume rm precious && docker rm wiki')
     editFile(site, 'spare.yml', /$/, 'stacks: { shop: { client: null } }\n')
     expect((await site.run(['status', 'spare.yml'])).out).toContain('Isolated as a copy: spare1')

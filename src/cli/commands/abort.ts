@@ -31,13 +31,16 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
     throw new CommandError('usage', `run ${at.id} has no step '${args.step}'`, `runbook abort ${at.id}`)
   const commands = listCommandsToAbort(storedRun, args.step)
   if (commands.length === 0) {
-    io.out(`no command of ${args.step ?? at.id} is at work, by its journal\n`)
+    io.out(`the journal shows no running command of ${args.step ?? at.id}\n`)
     return exits.ok
   }
   for (const { step, host, shown } of commands)
     io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes)
-    await requireConfirmation('Kill this? Its outcome will be unknown, and nothing is undone.', io)
+    await requireConfirmation(
+      'Kill the listed commands? Their outcome will be unknown; nothing is undone.',
+      io,
+    )
   await using connection = await connectToRunHosts(origin, plan, io)
   const { runtime, sessions } = connection
   let code: number = exits.ok

@@ -124,7 +124,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     const dead =
       isNew && findDeadBackupSafeToTakeOver(error, playbook.topology, resolve(io.cwd, args.runsDir))
     if (!dead || !BACKUP_NAME.test(dead.set)) throw error
-    io.err(`run ${dead.run} has died, and left nothing stopped; this backup takes its place\n`)
+    io.err(`run ${dead.run} has died, but left no service stopped; this backup replaces it\n`)
     // Delete the partial uploads of the killed backup first, because the backup store may not have room for both backups.
     if (!args.dryRun)
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
@@ -247,7 +247,7 @@ async function printBackupSets(
   const isPartial = mayStoreLackSets(playbook.topology, backupSets, io.clock.now())
   if (isPartial) {
     const fetch = formatCommand({ verb: 'backup fetch', file: args.file })
-    io.err(`the restic repository may have backups that ${location} lacks; \`${fetch}\` fetches them\n`)
+    io.err(`the restic repository may have backups that are not in ${location}; \`${fetch}\` fetches them\n`)
   }
   const ownNames = backupSets
     .filter(({ set }) => isBackupOf(playbook.topology, set, 'name'))
@@ -396,7 +396,9 @@ async function verifyBackupSet(args: ReadArgs, io: Io): Promise<number> {
     const problems = fileProblems.map(({ text }) => text)
     const mustMendRepository = await isRepositoryDamaged()
     if (mustMendRepository && problems.length === 0)
-      problems.push('the restic repository has known damage, which only --read-data 100 can clear')
+      problems.push(
+        'the restic repository was found damaged; only a check with --read-data 100 can clear that',
+      )
     const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
     const caveats = listCaveats(backupSet.data)
     for (const caveat of caveats)

@@ -73,7 +73,7 @@ export async function trialRestoreNewBackupSet(
     const message = `backup ${args.set} is complete, but its test restore could not be run: ${error.message}`
     const help = error.help?.replace(/^nothing was changed;?\s*/, '')
     const retry = formatCommand({ verb: 'backup trial', file: args.file, flags: { backup: args.set } })
-    const helpLines = [`\`${retry}\` tries it later`, help].filter(Boolean)
+    const helpLines = [`\`${retry}\` runs the test restore later`, help].filter(Boolean)
     throw new CommandError(error.exit, message, helpLines.join('\n'))
   }
 }

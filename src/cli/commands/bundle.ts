@@ -80,14 +80,14 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const { install, version } = topology.docker
   if (install && !packages.some(({ engine }) => engine === version))
     io.err(
-      `no packages of engine ${version}: where hosts have none yet, put them into ${displayPath}/engine-${version} with all that they depend on, and run this again\n`,
+      `the bundle has no packages of Docker Engine ${version}. If a host needs them, put them and their dependencies into ${displayPath}/engine-${version}, and run this again\n`,
     )
   await uploadToBucket?.([...archives, ...packages], folder)
   const stepsFolder = pins.length === 0 ? '' : ` and ${join(displayPath, BUNDLED_CHECKOUTS_FOLDER)}`
   const copied = store ? join(displayPath, BUNDLE_LIST) + stepsFolder : displayPath
   io.err(
     configuredFolder === undefined
-      ? `copy ${displayPath} beside the playbook, and write there: bundle: bundle\n`
+      ? `copy ${displayPath} beside the playbook, and add this line to the playbook: bundle: bundle\n`
       : `copy ${copied} beside the playbook\nnext: ${formatCommand({ verb: 'plan', file: args.file })}\n`,
   )
   return exits.ok

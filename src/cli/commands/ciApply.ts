@@ -38,7 +38,7 @@ type CiApplyArgs = PipelineArgs & ForgeFlags & Omit<RunArgs, 'dryRun'>
 const BEING_APPLIED = {
   headline: 'is being applied',
   details: [
-    'If the job has ended and this still stands here, it was killed. Run it again, which continues the run.',
+    'If you still see this text after the job has ended, the job was killed. Run the job again to continue the run.',
   ],
 }
 
@@ -57,7 +57,7 @@ export async function ciApply(typed: CiApplyArgs, jobIo: Io): Promise<number> {
   const commit = resolveCommit(io.cwd, 'HEAD') ?? ''
   const warn = (error: unknown): undefined => {
     if (!(error instanceof CommandError)) throw error
-    io.err(`warning: the pull request was not told: ${error.message}\n`)
+    io.err(`warning: could not post to the pull request: ${error.message}\n`)
   }
   const pull = await forge.findPullRequest(commit, target.name).catch(warn)
   if (pull?.isMerged === false) {

@@ -14,7 +14,7 @@ import { renderCommit, publishStatus } from '../../workflow/reviews/statusCommen
 import { escapeMarkdown } from '../../views/markdownText.ts'
 
 const REFUSED_IN_QUEUE =
-  'This is the verdict of the merge queue, whose plan includes the pull requests ahead of this one. When those are applied, update this branch and add it to the queue again.'
+  'This result comes from the merge queue, whose plan includes the pull requests ahead of this one. After they have been applied, update this branch and add it to the queue again.'
 
 /**
  * Plans, against the real hosts, what merging a pull request would change. Posts the plan to the pull request, along with a
@@ -64,7 +64,9 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
     () => true,
     (problem: unknown) => {
       if (!(problem instanceof NotAllowed)) throw problem
-      io.err(`no check was written, so this job's exit code stands in for it: ${problem.message}\n`)
+      io.err(
+        `no status check could be posted, so this job's exit code gives the result: ${problem.message}\n`,
+      )
       return false
     },
   )

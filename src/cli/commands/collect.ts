@@ -23,7 +23,7 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
     throw new CommandError(
       'usage',
       `${args.file} has no 'registry'`,
-      'DTR collects garbage by itself, at the times of its own settings',
+      'DTR collects garbage by itself, on the schedule in its own settings',
     )
   if (playbook.topology.registry.mirrorOf !== undefined)
     throw new CommandError(

@@ -121,7 +121,7 @@ function collectAnswers(loaded: ValidDrill, { answers: file, yes }: DrillArgs, i
 
 function withoutWipe(loaded: ValidDrill): ValidDrill {
   const { drill, file, spare } = loaded
-  if (!spare) throw new CommandError('usage', `--keep-copy is for a drill with 'spare', and ${file} has none`)
+  if (!spare) throw new CommandError('usage', `--keep-copy needs spare hosts, but ${file} has no 'spare'`)
   return { ...loaded, drill: { ...drill, phases: drill.phases.filter(({ kind }) => kind !== 'wipe') } }
 }
 
@@ -164,7 +164,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
     throw new CommandError(
       'usage',
-      `${at.id} was a ${record.drill.mode}, so there is nothing to resume`,
+      `${at.id} ran in the mode '${record.drill.mode}', so there is nothing to resume`,
       runAnew,
     )
   const loaded = await loadValidDrill(record.file, io, record.drill.mode)
@@ -360,7 +360,7 @@ export function describeRemainingFaults(
     )
     if (hasRecoveryBegun)
       lines.push(
-        `a recovery had started to drop members, and undoing the faults does not bring them back; \`${stopCommand}\` lists them, and shows how to restore them if that recovery failed`,
+        `a recovery had started to remove members, and undoing the faults does not bring them back; \`${stopCommand}\` lists them, and shows how to restore them if that recovery failed`,
       )
   }
   if (off.length > 0)

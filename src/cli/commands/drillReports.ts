@@ -93,7 +93,7 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
     throw new CommandError(
       'usage',
       '--out cannot be combined with --sign or --verify',
-      'they work on the files in the folder of the drill',
+      "--sign and --verify work on the files in the drill's folder",
     )
   if (args.verify !== undefined) return verifyDrillSignature(savedDrill.at, args.verify, io)
   if (args.sign) {

@@ -42,7 +42,7 @@ export function examples({ folder = '.' }: { readonly folder?: string }, io: Io)
   )
   const index = join(folder, INDEX)
   writeFileSync(resolve(io.cwd, index), renderIndex(playbooks))
-  io.out(`${index} says what each example shows\n`)
+  io.out(`${index} describes each example\n`)
   io.err(`next: ${formatCommand({ verb: 'plan', file: join(folder, 'playbooks/dtr-ha.yml') })} --offline\n`)
   return exits.ok
 }

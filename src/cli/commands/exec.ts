@@ -66,7 +66,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const isService = listServicesNotShadowedByHosts(topology).includes(args.where)
   if (isService) requireUsableForService(args, io)
   else if (args.oneOff)
-    throw new CommandError('usage', `--one-off is for a service, and ${args.where} is none`)
+    throw new CommandError('usage', `--one-off needs a service, but ${args.where} is not a service`)
   const candidates = isService ? topology.docker.hosts : selectMatchingHosts(args.where, topology)
   await using connection = await openHostSessions(topology, folder, io)
   const { runtime, sessions } = connection
@@ -110,7 +110,9 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     const did = args.write ? 'changed' : 'looked'
     printResults(results, line, runtime, args.json, io)
     if (wasMeantForShell(command, results))
-      io.err(`exec starts no shell, so it took all of this for a program's name; write: -- sh -c ${line}\n`)
+      io.err(
+        `exec starts no shell, so it took the whole command for a program's name; write: -- sh -c ${line}\n`,
+      )
     const audited = task ? `${args.where}: ${line}` : line
     await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: audited }, io)
     return getWorstExitCode(results)
@@ -154,7 +156,7 @@ function requireUsableForService({ where, json, timeout }: ExecArgs, io: Io): vo
     throw new CommandError(
       'usage',
       `--json and --timeout are for hosts, and ${where} is a service`,
-      'its output is passed on as it is; to limit the time, begin the command with `timeout SECONDS`',
+      "a service's output is printed unchanged; to limit the time, begin the command with `timeout SECONDS`",
     )
   if (io.redirect ?? io.simulation)
     throw new CommandError(

@@ -45,15 +45,11 @@ export async function findRunningTask(
   })
   if (task) return task
   if (problems.length > 0)
-    throw new CommandError(
-      'unreachable',
-      `no host that answers runs a task of ${service}`,
-      problems.join('; '),
-    )
+    throw new CommandError('unreachable', `no reachable host runs a task of ${service}`, problems.join('; '))
   throw new CommandError(
     'failed',
     `no task of ${service} is running`,
-    '`runbook status FILE` says why; --one-off starts a task for the command',
+    '`runbook status FILE` shows why; --one-off starts a task for the command',
   )
 }
 

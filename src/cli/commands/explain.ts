@@ -86,7 +86,7 @@ function renderExampleStep(step: Step, occurrences: number, width: number): stri
     irreversible: 'cannot be undone',
   }
   return [
-    `As planned for playbooks/dtr-ha.yml on bare hosts, ${pluralize(occurrences, 'time')}; this is the first:\n`,
+    `Installing playbooks/dtr-ha.yml uses this step ${pluralize(occurrences, 'time')}. The first use:\n`,
     `${step.id}: ${step.title} (section ${step.section})\n`,
     `Risk: ${risks[rateRisk(step, stepDescriber)]}. If its outcome is unknown: ${step.inDoubt === 'ask' ? 'a person must check the host' : 'it is safe to repeat'}.\n`,
     `Takes about ${step.takes.p50Seconds} s, ${step.takes.p90Seconds} s when slow.\n`,

@@ -67,7 +67,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
           publicRepository: getVendorImageRepository,
           head: [
             from,
-            'For a cluster that stands already, `runbook init --from ssh://MANAGER` knows more: ids of replicas, for example.',
+            'If the cluster already runs, `runbook init --from ssh://MANAGER` reads more details, such as the replica ids.',
           ],
         }),
   )

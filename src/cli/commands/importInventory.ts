@@ -123,7 +123,7 @@ export function readInventoryWithVars(sources: readonly string[], cwd: string): 
     throw new CommandError(
       'invalid',
       `the inventory ${sources.join(', ')} names no host in a file that runbook reads`,
-      'encrypted files are not opened, and in a folder Ansible passes over *.ini; name a readable file with --inventory',
+      'encrypted files are not opened, and Ansible ignores *.ini files in a folder; name a readable file with --inventory',
     )
   const inventoryFolders = paths.map(path => (isFolder(path) ? path : dirname(path)))
   return withVarsFilesReader(inventory, inventoryFolders, encrypted, cwd)

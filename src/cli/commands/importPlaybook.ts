@@ -175,7 +175,7 @@ function describeUnreadInventory(
     )
   if (unreadVars.length > 0)
     warnings.push(
-      `without an inventory, the values in ${unreadVars.join(', ')} are not read, and defaults stand in their place`,
+      `without an inventory, the values in ${unreadVars.join(', ')} are not read, and the defaults are used instead`,
     )
   return warnings
 }

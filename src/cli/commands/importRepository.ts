@@ -54,7 +54,7 @@ interface Job {
   readonly vaults: Vaults
 }
 
-const HEAD = 'Translated from Ansible by runbook import. Lines with TODO say what has to be seen to.'
+const HEAD = 'Translated from Ansible by runbook import. Lines with TODO need your attention.'
 
 function findJob(args: RepositoryArgs, io: Io): Job {
   const path = resolve(io.cwd, args.file)
@@ -71,13 +71,13 @@ function findJob(args: RepositoryArgs, io: Io): Job {
   if (found.length === 0)
     throw new CommandError(
       'usage',
-      `${args.file} has no playbook of Ansible, nor has its folder 'playbooks'`,
-      'name the playbook itself',
+      `there is no Ansible playbook in ${args.file} or in its folder 'playbooks'`,
+      'give the path of the playbook file',
     )
   if (found.some(one => dirname(one) === outputFolder))
     throw new CommandError(
       'usage',
-      "the new playbooks would replace Ansible's",
+      'the new playbooks would overwrite the Ansible playbooks',
       'name another folder with --out',
     )
   const isFirstOfName = (one: string) => found.find(other => basename(other) === basename(one)) === one
@@ -148,7 +148,7 @@ export async function importRepository(args: RepositoryArgs, io: Io): Promise<nu
       io.err(describeVaults())
       throw new CommandError(
         'invalid',
-        'a vault may set any variable, so nothing was written',
+        'an encrypted vault may set any variable, so nothing was written',
         "sops takes its keys from .sops.yaml. To read the secrets from the environment instead, name the vaults' variables, as in --vault-vars 'vault_*'",
       )
     }
@@ -194,7 +194,7 @@ export async function importRepository(args: RepositoryArgs, io: Io): Promise<nu
     const broken = new Set(shown.filter(({ severity }) => severity === 'error').map(one => quote(one.file)))
     if (broken.size > 0) io.err(`mend ${[...broken].join(', ')} first\n`)
     else if (isUnfinished)
-      io.err(`${quote(file)} can be planned offline; see to its TODOs before you apply it\n`)
+      io.err(`${quote(file)} can be planned offline; resolve its TODOs before you apply it\n`)
     io.err(`next: ${formatCommand({ verb: 'validate', file, flags: { i: inventory && show(inventory) } })}\n`)
     return hasErrors(shown) || isUnfinished ? exits.invalid : exits.ok
   }
@@ -225,8 +225,8 @@ function writeLayout(
     if (existing !== undefined && !isSame)
       throw new CommandError(
         'usage',
-        `${relative(io.cwd, path)} is there already`,
-        'say --force, name another folder with --out, or import the whole repository by its folder',
+        `${relative(io.cwd, path)} already exists`,
+        'pass --force, name another folder with --out, or import the whole repository by its folder',
       )
   }
   const created = names.map(name => join(folder, name)).filter(path => !existsSync(path))

@@ -46,7 +46,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
   if (!/^(env|file|age|cmd|prompt):./.test(args.adminPassword))
     throw new CommandError(
       'usage',
-      '--admin-password takes a reference and no password',
+      '--admin-password takes a reference, not the password itself',
       'env:NAME, file:PATH, cmd:COMMAND or prompt:QUESTION',
     )
   const { address, ssh } = parseManagerUrl(args.from, args)
@@ -61,7 +61,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
       ...(args.balancer !== undefined && { balancers: parseBalancerList(args.balancer) }),
       head: [
         `Read from ${args.from} by runbook init, ${new Date(io.clock.now()).toISOString().slice(0, 10)}. Nothing was changed there.`,
-        'Lines with TODO say what could not be told. Read all of it before you apply anything.',
+        'Lines with TODO mark values that could not be read. Review the whole file before you apply it.',
       ],
     },
     createReadOnlyRuntimeFactory(folder, io),
@@ -73,7 +73,7 @@ export async function init(args: InitArgs, io: Io): Promise<number> {
 
 export function requireNewFile(out: string, force: boolean, io: Io): void {
   if (!force && existsSync(resolve(io.cwd, out)))
-    throw new CommandError('usage', `${out} is there already`, 'name another one with --out, or say --force')
+    throw new CommandError('usage', `${out} already exists`, 'name another file with --out, or pass --force')
 }
 
 /** Writes a generated file, plus a local copy of its JSON schema for editors that cannot download the schema. */
@@ -120,7 +120,7 @@ async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
   ]
   if (pending.length === 0) io.out('its plan is empty: what it declares is what is there\n')
   else {
-    io.out(`its plan is not empty (${pending.length}): look at these before you apply it\n`)
+    io.out(`applying this playbook would run these steps (${pending.length}); review them first\n`)
     for (const { step, will } of pending) {
       const { title = '', notes = [] } = steps.get(step) ?? {}
       io.out(`  ${will === 'run' ? '+' : '?'} ${title}  [${step}]\n`)

@@ -23,7 +23,7 @@ export async function inspect(
     if (args.out !== undefined)
       throw new CommandError(
         'usage',
-        '--out is for a snapshot, which has names and addresses',
+        '--out saves a snapshot, which contains names and addresses',
         'save the answers of a check with --save-answers FILE',
       )
     return checkVendorAnswers(playbook, args.saveAnswers, io)

@@ -29,7 +29,7 @@ interface InventoryArgs {
 export async function inventory({ file, format, list, host: only }: InventoryArgs, io: Io): Promise<number> {
   const isScript = list || only !== undefined
   if (isScript && format === 'ssh')
-    throw new CommandError('usage', '--list and --host answer Ansible, in JSON', 'leave out --format')
+    throw new CommandError('usage', '--list and --host always print JSON, for Ansible', 'leave out --format')
   const { topology } = await loadValidPlaybook(file, io)
   if (topology.isInSandbox) {
     const message =

@@ -113,7 +113,7 @@ async function endLocks(
   if (runLease)
     throw new CommandError(
       'locked',
-      `${formatLease(runLease)}\nonly what is frozen is released`,
+      `${formatLease(runLease)}\nthis command only ends a freeze, not a run's lock`,
       'runbook lock break FILE --reason ends it by force',
     )
   const caller = identifyLocalUserAndProcess(io.env)

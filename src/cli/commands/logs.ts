@@ -150,7 +150,7 @@ function createPrinter(json: boolean, redact: Redact, io: Io) {
     },
     finish(what: string): number {
       if ([...problemsByHost.values()].some(Boolean)) return exits.unreachable
-      if (isEmpty) io.err(`the hosts have no such lines of ${what}\n`)
+      if (isEmpty) io.err(`the hosts have no matching log lines of ${what}\n`)
       return exits.ok
     },
   }

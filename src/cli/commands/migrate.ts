@@ -163,7 +163,7 @@ async function copyImagesBetweenRegistries(
     }),
   }
   const text =
-    'not copied: accounts, rights, policies, and images without a tag that no signature, referrer, list or --only NAME@DIGEST names\n'
+    'not copied: accounts, rights, policies, and untagged images (unless a signature, referrer, list or --only NAME@DIGEST names them)\n'
   const next = `repeat this command as often as you like before the cutover\nnext: ${formatCommand({ verb: 'migrate cutover', file: args.file, flags: { from, ...pickRepeatedOptions(args) } })}\n`
   return compareAndCopy(request, { data: { left: [], untold: [] }, text }, next, args, io)
 }

@@ -92,7 +92,7 @@ function requireNewCertificate(folder: string, force: boolean, io: Io): void {
   if (taken !== undefined && !force)
     throw new CommandError(
       'usage',
-      `${taken} is there already`,
+      `${taken} already exists`,
       '--force replaces it; clients that trust it then need the new one',
     )
 }

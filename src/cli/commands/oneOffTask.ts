@@ -30,7 +30,7 @@ export async function createOneOffService(
     throw new CommandError(
       'failed',
       `a backup or restore has stopped ${service}`,
-      '`runbook status FILE` says what to do',
+      '`runbook status FILE` shows what to do',
     )
   const sleep = { Command: ['sleep', String(LIFETIME_SECONDS)], Args: null, StopSignal: 'SIGKILL' }
   // The temporary service must not receive client traffic. So drop the published ports, the network aliases, and the labels by
@@ -79,5 +79,9 @@ async function readSpec(service: string, topology: Topology, sessions: Sessions)
       if (!(error instanceof Unreachable)) throw error
     }
   }
-  throw new CommandError('failed', `no manager shows service ${service}`, '`runbook status FILE` says why')
+  throw new CommandError(
+    'failed',
+    `no manager lists the service ${service}`,
+    '`runbook status FILE` shows why',
+  )
 }

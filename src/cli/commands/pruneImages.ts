@@ -89,7 +89,7 @@ async function warnOfRuns(hosts: readonly HostName[], { sessions }: Connection, 
   const lease = leases.find(({ state }) => state === 'held' || state === 'interrupted')
   if (lease === undefined) return
   io.err(
-    `warning: ${formatLease(lease)}\nIf that run makes a release, its new images may be among the old ones.\n`,
+    `warning: ${formatLease(lease)}\nIf that run deploys a release, its new images may be listed as unused.\n`,
   )
 }
 
@@ -142,7 +142,7 @@ async function readKeptImages(topology: Topology, connection: Connection) {
   }
   throw new CommandError(
     'unreachable',
-    'no manager says which releases are kept, so nothing was removed',
-    '`runbook status FILE` says why',
+    'no manager could list the retained releases, so nothing was removed',
+    '`runbook status FILE` shows why',
   )
 }

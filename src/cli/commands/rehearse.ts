@@ -37,7 +37,7 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
       throw new CommandError(
         'usage',
         `a drill takes no --${flag}`,
-        'its hosts are as its playbook wants them, and it has several plans',
+        'a drill always starts from its applied playbook, and runs several plans',
       )
   const loaded = await loadValidDrill(args.file, io, 'rehearse')
   if (loaded.spare)
@@ -64,8 +64,8 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
   if (!isRehearsalClean(rehearsed))
     throw new CommandError(
       'refused',
-      `the drill did not pass its rehearsal: ${rehearsed.stuck.length} times a fault stayed on`,
-      'this is a fault of runbook itself, please report it with the drill',
+      `the drill did not pass its rehearsal: a fault stayed active in ${rehearsed.stuck.length} of the simulated runs`,
+      'this is a bug in runbook; please report it with the drill',
     )
   if (report.outcome !== 'done')
     throw new CommandError('failed', `the drill did not finish: ${report.outcomeDetail ?? report.outcome}`)

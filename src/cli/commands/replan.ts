@@ -63,7 +63,7 @@ function requireKnownRules(args: ReplanArgs, { at, origin }: StartedRun, io: Io)
   if (!origin.reviewed || origin.approvalBranches || listApprovalBranches(args, io).length > 0) return
   throw new CommandError(
     'unanswered',
-    `run ${at.id} began under approval rules, and does not say of which branch`,
+    `run ${at.id} began under approval rules, but did not record their branch`,
     'name that branch, as in --approvals-from origin/main; nothing was changed',
   )
 }

@@ -87,7 +87,7 @@ function listRemarks({ at, origin, past }: StoredRun): readonly string[] {
   const later = findReplacingRun(at)
   return [
     getSandbox() !== undefined && 'It ran in a sandbox, on simulated hosts.',
-    earlier !== undefined && `It continues, replaces or rolls back the run ${earlier}.`,
+    earlier !== undefined && `This run continues, replaces or rolls back the run ${earlier}.`,
     later !== undefined && `The run ${later} has continued, replaced or rolled back this one.`,
     isAbandoned(at) && 'It was abandoned.',
     origin.fetched !== undefined && `This copy of the run was fetched from ${origin.fetched.from}.`,

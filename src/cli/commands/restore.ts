@@ -59,8 +59,8 @@ async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
   else if ((typed.repository ?? typed.service) !== undefined)
     throw new CommandError(
       'usage',
-      '--from does not go with --repository or --service',
-      'restore the whole backup, or volumes',
+      '--from cannot be combined with --repository or --service',
+      'restore the whole backup, or single volumes with --volume',
     )
   const only = parseScopeFlags(typed, playbook)
   // Before restoring, we normally copy any missing backups into the backup store. Skip this within `runbook repair`, which has
@@ -154,8 +154,8 @@ function adviseNewBackup({ topology }: ValidPlaybook, skippedHosts: readonly str
   const managers = getClusterSpec(topology)?.managers ?? []
   const lost = managers.filter(host => skippedHosts.includes(host))
   const wouldCostMajority = lost.length > 0 && warnOfQuorumLoss(managers.length - lost.length).length > 0
-  if (!wouldCostMajority) return 'When nothing else needs a restore, make a new backup.\n'
-  return `When nothing else needs a restore, replace manager ${lost.join(' and ')}. Then make a new backup.\nBefore that, a backup costs the swarm its majority while it runs (RB0524).\n`
+  if (!wouldCostMajority) return 'After your last restore, make a new backup.\n'
+  return `After your last restore, replace manager ${lost.join(' and ')}. Then make a new backup.\nUntil then, the swarm loses its quorum during each backup (RB0524).\n`
 }
 
 function describeRestore(
@@ -189,10 +189,10 @@ function describeForeignSet(topology: Topology, source: RestoreSource, io: Io): 
   if (topology.original && topology.ucp && !source.only)
     return [
       owner,
-      `  UCP comes back with the accounts of ${backupSet.cluster}, so ucp.adminPassword must be theirs`,
+      `  UCP comes back with the accounts of ${backupSet.cluster}, so ucp.adminPassword must be that cluster's`,
     ]
   if (!topology.original || isCutOff(topology, source)) return [owner]
-  return [owner, `  this does not cut ${topology.name} off, unless its playbook has \`copy: {}\``]
+  return [owner, `  this restore does not isolate ${topology.name}, unless its playbook has \`copy: {}\``]
 }
 
 function parseScopeFlags(args: RestoreArgs, playbook: ValidPlaybook): RestoreSource['only'] {
@@ -222,11 +222,14 @@ function parseRepositoryFlag(
 ): RestoreSource['only'] {
   const refuse = (message: string, help: string) => new CommandError('usage', `--repository ${message}`, help)
   if ((volume ?? to ?? path ?? service) !== undefined)
-    throw refuse('does not go with --volume, --to, --path or --service', 'restore one after the other')
+    throw refuse(
+      'cannot be combined with --volume, --to, --path or --service',
+      'run a separate restore for each',
+    )
   if (!topology.registry)
     throw refuse(
       'is for the open-source registry, which the playbook does not declare',
-      'DTR keeps its tags in its database, which comes back only whole. If DTR still lists the tags, `runbook restore FILE` adds the layers that its storage lacks. If they were deleted, push them again; to get them, restore the backup into another environment with --from, and pull them there',
+      'DTR keeps its tags in its database, which can only be restored as a whole. If DTR still lists the tags, `runbook restore FILE` restores the missing layers. If the tags were deleted, push the images again; to get the images, restore the backup into another environment with --from, and pull them there',
     )
   if (!/^[a-z0-9][\w.-]*(\/[a-z0-9][\w.-]*)*$/.test(repository))
     throw refuse(
@@ -244,8 +247,8 @@ function parseServiceFlag(
   if (volume ?? to)
     throw new CommandError(
       'usage',
-      '--service does not go with --volume or --to',
-      'restore one after the other',
+      '--service cannot be combined with --volume or --to',
+      'run a separate restore for each',
     )
   const names = listBackedUpServices(topology).map(({ name }) => name)
   if (names.includes(service)) return { volumes: [], service }
@@ -262,7 +265,11 @@ export function parseVolumeFlags(
   { topology }: ValidPlaybook,
 ): RestoreSource['only'] {
   if (volume === undefined && to !== undefined)
-    throw new CommandError('usage', '--to says where a volume goes', 'name the volume with --volume')
+    throw new CommandError(
+      'usage',
+      '--to names the host for a volume, but no volume was given',
+      'name the volume with --volume',
+    )
   if (volume === undefined) return undefined
   const known = listTrackedVolumes(topology)
   const volumes = volume.split(',').map(wanted => {

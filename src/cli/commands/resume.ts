@@ -203,9 +203,9 @@ function requireCompatibleFlags(args: ResumeArgs): void {
   const newPlanFlag = findGiven('replan', 'edited')
   if (args.evidence && args.answer === undefined) refuse('--evidence goes with --answer', 'add --answer yes')
   if (newPlanFlag && args.answer !== undefined)
-    refuse(`--answer does not go with ${newPlanFlag}: a new plan asks its own questions`)
+    refuse(`--answer cannot be combined with ${newPlanFlag}: a new plan asks its own questions`)
   const misfit = args.edited && findGiven('replan', 'waive')
-  if (misfit) refuse(`${misfit} does not go with --edited`)
+  if (misfit) refuse(`${misfit} cannot be combined with --edited`)
   const planFlag = findGiven('dryRun', 'out', 'plan')
   if (planFlag && !newPlanFlag)
     refuse(`${planFlag} needs --edited or --replan`, 'a plain resume makes no new plan')
@@ -334,7 +334,7 @@ async function selectRunToResume(args: ResumeArgs, runsDir: string, io: Io): Pro
   if (!assume.includes(',') && !storedRun.plan.steps.some(candidate => candidate.id === stepId))
     throw new CommandError(
       'usage',
-      `--assume needs a step of run ${storedRun.at.id}, and '${stepId}' is none`,
+      `--assume needs a step of run ${storedRun.at.id}, which has no step '${stepId}'`,
       `runbook resume ${formatRunArgument(storedRun.at, io.cwd)} --assume STEP=${ending}`,
     )
   return { storedRun, assumed: parseAssumptions(assume, storedRun) }

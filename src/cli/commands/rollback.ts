@@ -43,7 +43,7 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
     throw new CommandError(
       'usage',
       '--to, --playbook, --set and --dry-run need --stack',
-      'a run is rolled back as it was planned',
+      "the rollback of a run uses the run's saved plan",
     )
   const chosen = withRunOfInventory(args, io.cwd)
   const { code, undone: undoneSteps } = await undoRun({ ...chosen, readVerdictAfterRun }, io)

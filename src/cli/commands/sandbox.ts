@@ -45,7 +45,9 @@ export async function sandboxUp(
   if (found === undefined || settings === undefined) await createSandbox(found, args, io)
   else {
     if (args.file !== undefined || args.bare)
-      io.err(`${found} exists, and keeps its hosts and its ${settings.playbook}; delete it to start anew\n`)
+      io.err(
+        `${found} already exists, and keeps its hosts and its ${settings.playbook}; delete the folder to start again\n`,
+      )
     writeState(found, 'settings', { ...settings, isUp: true })
   }
   const sandbox = openSandbox(io)
@@ -75,8 +77,8 @@ async function createSandbox(
   if (existsSync(folder) && readdirSync(folder).length > 0)
     throw new CommandError(
       'usage',
-      `${folder} is in the way`,
-      'move it, or name a playbook in it if it is a sandbox',
+      `${folder} already exists and is not empty`,
+      'move the folder away; or, if it is a sandbox, name a playbook inside it',
     )
   try {
     await createSandboxHosts(folder, await copyPlaybook(path, folder, io.set), bare, io)

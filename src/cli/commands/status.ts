@@ -46,7 +46,7 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
   if ((args.check && format !== 'text') || (args.watch && (args.check || format === 'prometheus')))
     throw new CommandError(
       'usage',
-      '--check and --format prometheus go neither with --watch, nor with another format',
+      '--check and --format prometheus cannot be combined with --watch or another format',
     )
   if (args.check) return checkAsMonitoringPlugin(args, io)
   const everySeconds = parseDurationFlag(args.every ?? '10s', '--every')

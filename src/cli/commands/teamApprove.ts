@@ -35,7 +35,10 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
   return TeamClient.use(await resolveDatabaseUrl(args.database, io), async client => {
     const change = await client.find(args.change)
     if (change.stage !== 'to approve' || change.plan === undefined)
-      throw new CommandError('usage', `${args.change} waits for no approval: ${describeChangeStage(change)}`)
+      throw new CommandError(
+        'usage',
+        `${args.change} is not waiting for an approval: ${describeChangeStage(change)}`,
+      )
     const saved = readSavedPlan(change.plan)
     const by = args.as ?? localUserName()
     const shownDigest = await client.findShownPlan(change.id, localUserName())
@@ -91,7 +94,7 @@ export async function requirePlanSeen(
   throw new CommandError(
     'stale',
     givenDigest === undefined
-      ? `${id} has had more than one plan, and neither --digest nor your last team show says that you have read this one; nothing was signed`
+      ? `${id} has had more than one plan, and neither --digest nor your last \`team show\` refers to the current plan; nothing was signed`
       : `the plan of ${id} is ${shortDigest}, not ${givenDigest}; nothing was signed`,
     `read the plan above, then: runbook team approve ${id} --digest ${shortDigest}`,
   )

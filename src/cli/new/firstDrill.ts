@@ -82,7 +82,7 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   if (scenarios.length === 0 && !volume && !service && !toStop && !canCopy)
     throw new CommandError(
       'usage',
-      `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a service with a client and a backed-up folder or a spare member, so there is no failure to practise`,
+      `${topology.name} has no failure to practise. A drill needs one of these: a registry with a spare replica, a spare manager or a load balancer; a backed-up volume on a worker; a service with a client, and a backed-up folder or a spare member`,
       'add replicas or a backup to the playbook, or name another one: runbook new drill FILE',
     )
   const drills = [

@@ -58,7 +58,7 @@ export const PLAYBOOK_KINDS = {
     askParts: askProcedure,
   },
   service: {
-    about: 'a service with a quorum that custom steps install, such as etcd',
+    about: 'a clustered service, such as etcd, installed by custom steps',
     flags: ['hosts'],
     askParts: askService,
   },

@@ -55,7 +55,7 @@ phases:
 }
 
 export const describeMemberFailures = ({ name }: CustomService): string =>
-  `One member of ${name} loses its data, then all stop in turn`
+  `One member of ${name} loses its data, then each member stops in turn`
 
 /**
  * Formats a drill in which a service's instances fail in several ways. Together with the data loss drill, it exercises every
@@ -100,7 +100,7 @@ phases:
   - backup: {}
   # The data is moved aside on each disk. What is written from the backup until now is only there.
 ${formatDrillPhasesOfFaultAndDetection(fault)}
-${formatDrillPhaseToDeclareDisaster('May the service go back to its backup?')}
+${formatDrillPhaseToDeclareDisaster('Restore the service from its backup?')}
   - recover: { recipe: service-loss }
   - verify: { within: 10m, soak: 10s }
 `

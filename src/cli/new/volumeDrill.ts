@@ -60,7 +60,7 @@ phases:
   - backup: {}
   # The node's containers and volumes are moved aside on its disk. What is written from the backup until now is only there.
 ${formatDrillPhasesOfFaultAndDetection({ do: 'lose-data', on: { host } })}
-${formatDrillPhaseToDeclareDisaster('May the application go back to its backup?')}
+${formatDrillPhaseToDeclareDisaster('Restore the application from its backup?')}
   - recover: { recipe: volume-loss }
   - verify: { within: 20m, soak: 1m }
 `

@@ -95,7 +95,7 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
     for (const playbook of playbooks.splice(0)) added = added.then(() => addPlaybook(playbook))
     await added
     const way = await callServer('locate', host)
-    const help = `the sandbox has no machine that runs at ${host.address}; runbook sandbox repair switches all on`
+    const help = `the sandbox has no running machine at ${host.address}; runbook sandbox repair starts all machines`
     if (way === undefined) throw new Unreachable(host.name, 'timeout', `${host.name} does not answer`, help)
     const { connectSsh } = await import('../../hosts/login/ssh.ts')
     return connectSsh({

@@ -26,8 +26,8 @@ export function withSandboxLabel(io: Io): Io {
   }
   const labelBeforeNext = (write: Io['out']) => (text: string) => {
     const at = terminal ? text.search(NEXT_COMMAND) : -1
-    if (at < 0) return write(text)
-    write(text.slice(0, at))
+    write(at < 0 ? text : text.slice(0, at))
+    if (at < 0) return
     repeatLabel()
     write(text.slice(at))
   }

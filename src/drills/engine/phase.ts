@@ -42,7 +42,7 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       const seconds = isAssumed ? ASSUMED_DETECTION_SECONDS : phase.timeoutSeconds
       const wasDetected = await pollUntil(hasProblem, seconds, runtime, signal)
       if (!wasDetected && !isAssumed)
-        throw new PhaseEnd('failed', `nothing was noticed within ${phase.timeoutSeconds} s`)
+        throw new PhaseEnd('failed', `no failure was detected within ${phase.timeoutSeconds} s`)
       record({ kind: 'detected', by: 'monitor', detail: monitor.firstProblem() ?? 'assumed' })
       return
     }
@@ -72,7 +72,7 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       if (!becameHealthy) throw unhealthyError(`not healthy after ${phase.withinSeconds} s`)
       const endMs = monotonicMs(runtime.clock) + phase.soakSeconds * 1000
       while (monotonicMs(runtime.clock) < endMs) {
-        if (!isHealthy()) throw unhealthyError('it was healthy, and is not any more')
+        if (!isHealthy()) throw unhealthyError('the cluster was healthy, but has failed again')
         await sleepUnlessStopped(SOAK_POLL_MS, runtime, signal)
       }
       return

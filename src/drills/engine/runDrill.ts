@@ -157,7 +157,7 @@ async function runPhaseAndRecordOutcome(
     const outcome = getPhaseOutcome(error)
     recorder.record({ kind: 'phase-ended', phase: phase.id, outcome, detail: error.message })
     if (outcome === 'failed' && wereFaultsUndoneExternallyBeforeRecovery(phase, recorder.events))
-      recorder.abort('its faults were undone before the recovery')
+      recorder.abort('the faults were undone before the recovery')
     throw error
   }
   recorder.record({ kind: 'phase-ended', phase: phase.id, outcome: 'done' })
@@ -192,7 +192,7 @@ function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: r
 /** Logs the result of a safety check ("guard") in the drill's journal. @throws PhaseEnd if the check failed */
 function requireGuard(guard: string, [ok, detail]: GuardResult, { record }: PhaseContext): void {
   record({ kind: 'guard', guard, ok, detail })
-  if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
+  if (ok === false) throw new PhaseEnd('failed', `the precondition ${guard} is not met: ${detail}`)
 }
 
 async function requireRestorableBackups(context: PhaseContext, phase?: Phase): Promise<void> {
@@ -219,8 +219,8 @@ async function checkPreconditions(context: PhaseContext, recorder: DrillRecorder
   const checkGuard = async (guard: Drill['require'][number]): Promise<GuardResult> => {
     switch (guard) {
       case 'canaries-good':
-        if (await servicesAreGood()) return [true, 'every service could be used']
-        return [false, 'a service fails before anything is broken']
+        if (await servicesAreGood()) return [true, 'all test clients are served']
+        return [false, 'a test client fails before any fault was injected']
       case 'quorums-full':
         return checkQuorumsAreFull(setup, monitor)
       case 'business-hours':
@@ -243,7 +243,8 @@ async function checkPreconditions(context: PhaseContext, recorder: DrillRecorder
 }
 
 function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardResult {
-  if (setup.quorums.length === 0) return [true, 'the playbook has no quorum, so only its clients are judged']
+  if (setup.quorums.length === 0)
+    return [true, 'the playbook has no quorum, so only the test clients are checked']
   const counts = monitor.memberCounts()
   if (Object.keys(counts).length === 0) return [false, 'no member answered']
   const isEveryMemberUp = Object.values(counts).every(({ up, members }) => up === members)

@@ -43,10 +43,10 @@ export function resolveFault(
 
 function checkCommandKeys(fault: Fault, path: Path, report: ReportFinding): void {
   const help =
-    "write `do: command`, with the command that breaks under 'run' and the one that mends under 'undo'"
+    "write `do: command`, with the command that causes the fault under 'run', and the command that ends it under 'undo'"
   for (const key of ['run', 'undo'] as const) {
     if (fault.do === 'command' && !fault[key]?.trim())
-      report('RB0123', path, `the fault lacks '${key}'`, help)
+      report('RB0123', path, `the fault has no '${key}'`, help)
     if (fault.do !== 'command' && fault[key] !== undefined)
       report('RB0124', [...path, key], `the fault '${fault.do}' takes no '${key}'`, help)
   }
@@ -60,7 +60,7 @@ export function resolveRecovery(
 ): { readonly recipe: string; readonly procedure?: ProcedureCall } {
   const help = 'write either `recipe: repair`, or `procedure: FILE` with its values under `with`'
   if (recipe === undefined && procedure === undefined)
-    report('RB0123', path, "the phase lacks 'recipe' or 'procedure'", help)
+    report('RB0123', path, "the phase has neither 'recipe' nor 'procedure'", help)
   if (recipe === undefined) {
     const set = Object.entries(values ?? {}).map(
       ([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,

@@ -36,7 +36,7 @@ export function checkServiceFaults(topology: Topology, phases: readonly Phase[])
     )
     if (kind !== 'lose-service' || hostWithoutData === undefined) return []
     const message = `${hostWithoutData} has no data folder of a service '${service}'`
-    const help = "'service' names one of the playbook's services, whose 'data' has 'copy' or 'folder'"
+    const help = "set 'service' to a service of the playbook whose 'data' has 'copy' or 'folder'"
     return createFinding('RB1420', path, message, help)
   })
 }

@@ -47,7 +47,7 @@ export function resolveDrill(
   }
   const phases = resolvePhases(file, selectHosts, recipes, report)
   const { canaries = {}, guards = {} } = file
-  if (!file.phases) report('RB0123', [], "the drill lacks 'phases'", "add 'phases', or 'spare'")
+  if (!file.phases) report('RB0123', [], "the drill has no 'phases'", "add 'phases', or 'spare'")
   if (file.objectives?.rto?.restore ?? file.objectives?.rpo?.backup)
     report(
       'RB0947',
@@ -191,7 +191,7 @@ function checkServicesAreTested(
     report('RB0949', path, `the drill does not test ${service}, so ${effect}`, help)
   }
   for (const [i, { canary }] of (guards?.abortWhen ?? []).entries())
-    check(canary, ['guards', 'abortWhen', i, 'canary'], 'this rule never aborts it')
+    check(canary, ['guards', 'abortWhen', i, 'canary'], 'this rule never aborts the drill')
   for (const kind of ['rto', 'rpo'] as const)
     for (const name of Object.keys(objectives?.[kind] ?? {}))
       check(name, ['objectives', kind, name], 'this objective is never measured')

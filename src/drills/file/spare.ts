@@ -31,9 +31,9 @@ function listKeysOfFaultDrill({ phases, canaries, guards, objectives = {} }: Dri
  * built-in phases instead of phases from the file.
  */
 export function resolveSpareDrill(file: DrillFile, spare: Topology): ReturnType<typeof resolveDrill> {
-  const help = "remove it; such a drill measures 'rto.restore' and 'rpo.backup'"
+  const help = "remove the key; a drill on spare hosts measures 'rto.restore' and 'rpo.backup'"
   const findings = listKeysOfFaultDrill(file).map(path =>
-    createFinding('RB0947', path, `'${path.join('.')}' does not go with 'spare'`, help),
+    createFinding('RB0947', path, `'${path.join('.')}' cannot be combined with 'spare'`, help),
   )
   const hosts = lockableHosts(spare)
   const [firstHost = ''] = [...listClusterManagers(spare), ...(spare.registry?.hosts ?? []), ...hosts]
@@ -62,7 +62,7 @@ export function resolveSpareDrill(file: DrillFile, spare: Topology): ReturnType<
     canaries: { from: firstHost, goodRun: 1, everySeconds: {} },
     phases: [
       { kind: 'read', id: 'read', title: 'Verify the newest backup' },
-      { kind: 'claim', id: 'claim', title: 'Claim the spare hosts' },
+      { kind: 'claim', id: 'claim', title: 'Reserve the spare hosts' },
       { kind: 'restore', id: 'restore', title: 'Isolate the spare hosts and restore the backup' },
       { kind: 'compare', id: 'compare', title: 'Compare the copy with the backup' },
       ...checks,

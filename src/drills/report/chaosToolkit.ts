@@ -45,7 +45,7 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
     experiment: {
       version: '1.0.0',
       title: report.title,
-      description: `Drill ${report.name} (${report.mode}) of runbook, as it was carried out: a record, not to be run again from here.`,
+      description: `Drill ${report.name} (${report.mode}) as runbook ran it. This file is a record, not an experiment to run.`,
       tags: report.controls,
       extensions: [{ name: 'runbook', ...pickDrillConditions(report) }],
       ...(services.length > 0 && {

@@ -156,7 +156,7 @@ function buildProvenanceTable(report: DrillReport): Table {
     ['drill', `${report.name}, ${report.id}`],
     ['when', `${formatDateAndTime(report.startedAt)} to ${formatDateAndTime(report.endedAt)} UTC`],
     ['by', [report.by, ...roles].join(', ')],
-    ...(excluded.length === 0 ? [] : [['excluded from helping', excluded.join(', ')]]),
+    ...(excluded.length === 0 ? [] : [['not allowed to take part', excluded.join(', ')]]),
     ...(owner === undefined ? [] : [['owner', owner]]),
     ...(analysis === undefined ? [] : [['analysis', analysis]]),
     ...(suppliers.length === 0 ? [] : [['suppliers', suppliers.join(', ')]]),

@@ -58,7 +58,7 @@ export function explainSeveralFaults(phases: readonly { readonly kind: string }[
   const count = phases.filter(({ kind }) => kind === 'fault').length
   if (count < 2) return []
   return [
-    `the figures and objectives span ${count} fault phases: all count from the first fault. RTO and redundancy include any healthy time between the faults; detection, decision and RPO refer to the first fault. To measure each fault, give it a drill of its own`,
+    `this drill has ${count} fault phases, and all times are measured from the first fault. RTO and redundancy include any healthy time between the faults; detection, decision and RPO refer to the first fault. To measure each fault, give it a drill of its own`,
   ]
 }
 

@@ -120,8 +120,8 @@ function adviseOnStop({ phases }: Drill, events: readonly Event[]): string {
   const failed = filterByKind(events, 'phase-ended').findLast(({ outcome }) => outcome !== 'done')
   const phase = phases.find(({ id }) => id === failed?.phase)
   const reason = failed?.detail ?? ''
-  if (phase?.kind === 'detect' && reason.startsWith('nothing was noticed'))
-    return `the fault affected no client and no quorum in that time; write \`by: human\` in the phase '${phase.id}', or drop that phase`
+  if (phase?.kind === 'detect' && reason.startsWith('no failure was detected'))
+    return `the fault affected no client and no quorum before the timeout; write \`by: human\` in the phase '${phase.id}', or drop that phase`
   const hasPlan = filterByKind(events, 'planned').some(event => event.phase === phase?.id)
   if (phase && 'undoFaults' in phase && phase.undoFaults && phase.recipe !== 'undo' && !hasPlan)
     return `the phase '${phase.id}' undoes the faults first; if that leaves nothing to repair, write \`recipe: undo\` there`
@@ -212,12 +212,13 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, style: Style):
   }
   const names = [...new Set(report.phases.flatMap(phase => Object.keys(phase.groups)))]
   if (names.length > 0) {
-    lines.push('', 'Quorum timeline (healthy/members after each phase; low: the minimum during it)')
+    lines.push('', 'Quorum timeline (healthy members/full size after each phase; low: its minimum)')
     const phases = report.phases.filter(phase => Object.keys(phase.groups).length > 0)
     const formatCell = ({ groups }: PhasePreview, name: string): string => {
       const group = groups[name]
       if (group === undefined) return ''
-      return `${group.up}/${group.members}${group.lowest < group.up ? ` (low ${group.lowest})` : ''}`
+      const fullSize = Math.max(...phases.map(phase => phase.groups[name]?.members ?? 0))
+      return `${group.up}/${fullSize}${group.lowest < group.up ? ` (low ${group.lowest})` : ''}`
     }
     const formatColumn = (name: string): string => phases.map(phase => formatCell(phase, name)).join()
     // Quorums with the same counts share a column.

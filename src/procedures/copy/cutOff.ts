@@ -39,8 +39,8 @@ export function buildCutOffStep({ topology, facts, after }: Context, host: HostN
     ...stepDefaults,
     id: `restore.cutOff@${host}`,
     kind: 'restore.cutOff',
-    title: `Cut ${host} off from ${topology.original?.name}, and verify that with a probe`,
-    notes: [`it lasts until you run \`${END_CUT_OFF}\` on the host`],
+    title: `Cut ${host} off from ${topology.original?.name}, and test the isolation`,
+    notes: [`the isolation lasts until you run \`${END_CUT_OFF}\` on the host`],
     section: 'Cut-off',
     host,
     needs: after,
@@ -52,7 +52,7 @@ export function buildCutOffStep({ topology, facts, after }: Context, host: HostN
     goal: [],
     withinSeconds: 0,
     risk: 'interrupts',
-    interrupts: [`the connections of containers to all but ${topology.name} and copy.mayReach`],
+    interrupts: [`containers' connections to anything except ${topology.name} and copy.mayReach`],
     takes: { p50Seconds: 4, p90Seconds: 30 },
   }
 }

@@ -37,7 +37,10 @@ export function withStorageOfCopy(topology: Topology, step: Step): Step {
   ]
   return {
     ...step,
-    notes: [...(step.notes ?? []), `DTR gets the storage of ${topology.name}, in place of that in the set`],
+    notes: [
+      ...(step.notes ?? []),
+      `DTR uses the storage of ${topology.name}, not the storage named in the backup`,
+    ],
     run: step.run.flatMap(op => (isDtrRestore(op) ? restoreAndSwitch(op) : op)),
     goal: isAttachedLater ? step.goal : [...step.goal, hasOwnStorage],
   }

@@ -23,8 +23,8 @@ const HELP_BY_SECTION: { readonly [section: string]: string } = {
   storage:
     'give the copy another NFS server, its own bucket with its own keys, or `storage: { kind: local }`',
   steps: 'give the copy its own share, mount this one with `options: ro`, or leave the step out',
-  stacks: "set the volume's server or name by a variable, and give the copy another",
-  copy: 'take it out. Hosts that must pull images from there need `copy.downloadsFrom`',
+  stacks: "set the volume's server or name by a variable, and give the copy another value",
+  copy: 'remove this address. To let hosts pull images from it, list it under `copy.downloadsFrom`',
   backup: 'give the copy its own place for backups, or write `backup: null`',
 }
 
@@ -170,9 +170,10 @@ export function checkHostsAreApart(
   if (!original || isBeforeFirstQuery(facts)) return []
   const ofHosts = lockableHosts(topology).flatMap(host => {
     const answer = readCopyHost(topology, facts, host)
-    const help = 'it needs root, the program `ip`, and an engine that answers or is stopped'
+    const help =
+      'this check needs root, the program `ip`, and a Docker Engine that either answers or is stopped'
     if (!answer)
-      return createFinding('RB0944', ['hosts', host], `${host} does not say whose host it is`, help)
+      return createFinding('RB0944', ['hosts', host], `cannot tell which cluster ${host} belongs to`, help)
     const hasOriginalManager = original.addresses.some(({ address }) => answer.peer.includes(address))
     if (!answer.cluster.includes(original.name) && !hasOriginalManager) return []
     return reportShared(['hosts', host], `${host} is a host of ${original.name}`)
@@ -209,11 +210,11 @@ export function checkPlaybookIsDisposable({ name, copy, services }: Topology): r
   if (copy?.disposable !== true)
     return refuse(
       'copy',
-      `${name} does not call its hosts disposable`,
+      `${name} does not declare its hosts disposable`,
       'if a drill may wipe them, write `copy: { disposable: true }`',
     )
   if (!services) return []
-  const help = 'leave them out of the spare playbook; `runbook backup trial FILE` verifies their data'
+  const help = 'leave the services out of the spare playbook; `runbook backup trial FILE` verifies their data'
   return refuse('services', `a drill cannot wipe the declared services of ${name}`, help)
 }
 
@@ -230,19 +231,19 @@ export function checkHostsAreDisposable(topology: Topology, facts: Facts): reado
     const foreign = [
       ...[...cluster, ...claim]
         .filter(name => name !== topology.name)
-        .map(name => `the record of cluster ${name}`),
+        .map(name => `runbook's files of cluster ${name}`),
       ...peer
         .filter(address => !ownAddresses.includes(address))
         .map(address => `a swarm manager at ${address}`),
       ...holds,
     ]
     if (foreign.length === 0) return []
-    const message = `${host} has what no drill of ${topology.name} has put there: ${foreign.slice(0, MAX_NAMED_HOLDINGS).join(', ')}`
+    const message = `${host} is not empty, and no drill of ${topology.name} created these: ${foreign.slice(0, MAX_NAMED_HOLDINGS).join(', ')}`
     return createFinding(
       'RB0945',
       ['hosts', host],
       message,
-      'remove that from the host if nobody needs it, or name another host',
+      'remove them from the host if nobody needs them, or name another host',
     )
   })
 }

@@ -12,8 +12,8 @@ import { readCopyHost, resolveOnHosts } from './findings.ts'
 
 export function warnOfReplacedClients({ name, replacedClients = [] }: Topology): readonly Finding[] {
   return replacedClients.map(({ stack, original, host, request }): Finding => {
-    const outcome = request === undefined ? 'is not tried' : `is sent to ${name} instead`
-    const message = `the client of stack ${stack} would ask ${original} at ${host}, and ${outcome}`
+    const outcome = request === undefined ? 'it is skipped' : `its request is sent to ${name} instead`
+    const message = `the test client of stack ${stack} would reach ${original} at ${host}, so ${outcome}`
     const help = `give the stack its own 'client' in the playbook of ${name}, such as http://127.0.0.1:PORT/`
     const finding = createFinding('RB0941', ['stacks', stack, 'client'], message, help)
     return request === undefined ? finding : { ...finding, severity: 'note' }
@@ -23,7 +23,7 @@ export function warnOfReplacedClients({ name, replacedClients = [] }: Topology):
 export function checkNoStepsAreShared({ name, original }: Topology): readonly Finding[] {
   if (!original?.inheritedSteps.length) return []
   const steps = original.inheritedSteps.map(step => `'${step}'`).join(', ')
-  const message = `${name} runs steps of ${original.name}, which may act on its data: ${steps}`
+  const message = `${name} inherits steps from ${original.name}, which may change the data of ${original.name}: ${steps}`
   const help = `write \`steps: null\`, or the copy's custom steps, in the playbook of ${name}. If they are safe on a copy, accept RB0942 there`
   return [createFinding('RB0942', ['steps'], message, help)]
 }
@@ -47,7 +47,7 @@ function warnOfBarredRegistries(topology: Topology, facts: Facts): readonly Find
       'RB0946',
       ['stacks'],
       `the stacks cannot pull from ${address}`,
-      `list it under 'copy.downloadsFrom'`,
+      `list that registry under 'copy.downloadsFrom'`,
     ),
   )
 }
@@ -67,9 +67,9 @@ function checkNamesResolve(topology: Topology, facts: Facts, original: Original)
   return [
     ...report(
       listBarredAddresses(topology),
-      `no rule keeps the hosts themselves from ${original.name} there`,
+      `no firewall rule stops the hosts from reaching ${original.name} by these names`,
     ),
-    ...report(allowed, "the copy's containers cannot reach that").map((finding): Finding => ({
+    ...report(allowed, "the copy's containers cannot reach these names").map((finding): Finding => ({
       ...finding,
       severity: 'warning',
     })),
@@ -94,6 +94,6 @@ function checkIpv6AddressesAreKnown(
   const names = unknown.map(({ path }) => path[1]).join(', ')
   const message = `${hosts.join(', ')} may reach ${original.name} by IPv6, since its playbook gives no IPv6 address of ${names}`
   const help =
-    "containers are cut off all the same. For the hosts, use names with AAAA records in the original's playbook, or switch IPv6 off on the copy. If your firewall separates the two, accept RB0943 in the copy's playbook"
+    "containers are isolated in any case. To isolate the hosts, use names with AAAA records in the original's playbook, or switch IPv6 off on the copy. If your firewall separates the two, accept RB0943 in the copy's playbook"
   return [createFinding('RB0943', ['hosts'], message, help)]
 }

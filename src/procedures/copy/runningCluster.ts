@@ -30,7 +30,7 @@ export function buildFinishSteps({ topology, after }: Context): readonly Step[] 
     ...stepDefaults,
     id: `restore.finishCopy@${host}`,
     kind: 'restore.finishCopy',
-    title: `Note on ${host} that the copy is complete`,
+    title: `Record on ${host} that the copy is complete`,
     section: 'Restore',
     host,
     needs: after,
@@ -66,9 +66,11 @@ export function checkNoClusterRuns(
   const getsImages = registry && set.images?.kind === 'copy' && !(hasSwarm && hasRegistry)
   const getsData =
     getsDtr || getsImages || hasServiceData || mustRestoreVolumesIntoRunningSwarm(topology, facts, set)
-  const outcome = getsData ? 'adds only what it lacks, and cuts it off' : 'would only cut it off'
-  const message = `${name} already runs, so a whole restore from ${set.cluster} ${outcome}`
+  const outcome = getsData
+    ? 'would add only the missing data, and cut it off from the network'
+    : 'would restore nothing, and cut it off from the network'
+  const message = `${name} already runs, so a full restore from ${set.cluster} ${outcome}`
   const help = `check that the two playbooks are not swapped. To replace some data of ${name}, name it with --volume. To replace all, first run \`runbook reset FILE\`, and delete the volumes that it keeps`
-  const ifWanted = getsData ? `. To add what it lacks, accept RB0940 in the playbook of ${name}` : ''
+  const ifWanted = getsData ? `. To add the missing data, accept RB0940 in the playbook of ${name}` : ''
   return [createFinding('RB0940', ['hosts'], message, help + ifWanted)]
 }

@@ -97,7 +97,7 @@ function planStorage(action: 'claim' | 'wipe' | 'release'): StepPlanner {
     const command = scriptCommand(storageScript, 'runbook-copy-storage', [action, topology.name, ...place])
     const step =
       action === 'claim'
-        ? buildDrillStep({ kind: 'drill.claim', host, title: 'Claim the empty storage' }, command, after)
+        ? buildDrillStep({ kind: 'drill.claim', host, title: 'Reserve the empty storage' }, command, after)
         : buildDrillStep(
             { kind: 'drill.wipe', host, title: 'Wipe the storage' },
             { ...command, deletes: "the copy's images" },
@@ -143,7 +143,7 @@ export function productsToClaimSpareHosts(source: RestoreSource, drillId: string
       ...listDataFolders(topology),
     ])
     return lockableHosts(topology).map(host =>
-      buildDrillStep({ kind: 'drill.claim', host, title: `Claim ${host}` }, command, after),
+      buildDrillStep({ kind: 'drill.claim', host, title: `Reserve ${host}` }, command, after),
     )
   }
   const hasImages = source.set.images?.kind === 'copy'

@@ -8,7 +8,7 @@ import { listFaultsScript } from './scripts.ts'
 export const drillFaultsFact: Fact = {
   name: 'drill.faults',
   about:
-    'Drill faults that a host knows of: null, or {id: {state: armed, on or undone, by: timer, drill, stop, hand, failed; off: a recovery gave the host up, and it stays off}}.',
+    'The faults that drills have injected on a host: null, or {id: {state: armed, on or undone, by: timer, drill, stop, hand, failed; off: a recovery declared the host lost, and it stays off}}.',
   scope: 'host',
   volatile: true,
   probe: () => ({ argv: ['sh', '-c', listFaultsScript, 'runbook-drill-look'] }),

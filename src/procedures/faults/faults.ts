@@ -11,21 +11,21 @@ import { injectFaultScript, undoScript } from './scripts.ts'
 
 const faultTitles: { readonly [kind in FaultKind]: (fault: FaultSpec, host: HostName) => string } = {
   'stop-containers': ({ match = '' }, host) => `Stop all containers ${match}* on ${host}`,
-  'stop-engine': (_, host) => `Stop the engine of ${host}`,
-  'stop-balancer': (_, host) => `Stop the balancer on ${host}`,
+  'stop-engine': (_, host) => `Stop Docker Engine on ${host}`,
+  'stop-balancer': (_, host) => `Stop the load balancer on ${host}`,
   'stop-service': ({ unit = '' }, host) => `Stop ${unit} on ${host}`,
   partition: ({ peers }, host) => `Cut ${host} off from ${peers.join(', ')}`,
   'fill-disk': ({ path = '', leaveMb = 0 }, host) =>
     `Fill the disk of ${path} on ${host} up to ${leaveMb} MB`,
   'cut-storage': (_, host) => `Cut ${host} off from the storage of the images`,
   'slow-storage': ({ byMilliseconds = 0 }, host) =>
-    `Make the storage of the images ${byMilliseconds} ms slower for ${host}`,
-  'break-health-check': (_, host) => `Let every health check of the balancer on ${host} fail`,
-  'expire-certificate': (_, host) => `Put a certificate that has ended in front of ${host}`,
-  'skew-clock': ({ bySeconds = 0 }, host) => `Put the clock of ${host} ${bySeconds} s forward`,
-  'lose-data': (_, host) => `Lose all containers and volumes of ${host}, and its place in the swarm`,
-  'lose-images': (_, host) => `Lose all images of the open-source registry, through ${host}`,
-  'lose-service': ({ service = '' }, host) => `Stop ${service} on ${host}, and lose its data`,
+    `Slow down the image storage by ${byMilliseconds} ms for ${host}`,
+  'break-health-check': (_, host) => `Make the load balancer's health checks on ${host} fail`,
+  'expire-certificate': (_, host) => `Serve an expired certificate on ${host}`,
+  'skew-clock': ({ bySeconds = 0 }, host) => `Set the clock of ${host} forward by ${bySeconds} s`,
+  'lose-data': (_, host) => `Simulate the loss of all Docker data on ${host}`,
+  'lose-images': (_, host) => `Simulate the loss of all registry images, on ${host}`,
+  'lose-service': ({ service = '' }, host) => `Stop ${service} on ${host}, and simulate the loss of its data`,
   command: ({ run = '' }, host) => `Run \`${run.trim().replace(/\n.*/s, ' …')}\` on ${host}`,
 }
 

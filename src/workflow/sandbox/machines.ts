@@ -75,7 +75,7 @@ function unmountShare(simulation: Simulation, { id, name }: Machine): void {
   if (damage.unmountShare(simulation, id)) return
   throw new CommandError(
     'usage',
-    `${name} runs no registry on a shared folder that the host mounts`,
+    `${name} has no mounted share with a registry's images`,
     "name a member of the open-source registry on NFS or a path, or a replica of DTR with 'storage: { kind: path }'",
   )
 }
@@ -124,7 +124,11 @@ export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: reado
   if (part === 'address') return moveAddress(hosts, names)
   if (part === 'storage' || part === 'images') {
     if (names.length > 0)
-      throw new CommandError('usage', `all hosts share the ${part}`, `runbook sandbox break ${part}`)
+      throw new CommandError(
+        'usage',
+        `all hosts share the ${part}, so name no host`,
+        `runbook sandbox break ${part}`,
+      )
     if (damage.listStores(simulation).length === 0)
       throw new CommandError(
         'usage',

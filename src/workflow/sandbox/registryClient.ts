@@ -28,7 +28,7 @@ export function requestImage(
     new CommandError('failed', `the ${verb} of ${repository}:${tag} failed: ${reason}`)
   // If the playbook's load balancers are not set up yet, the simulated client would bypass them and succeed. Fail instead.
   if (isBalanced && !Object.keys(simulation.hosts).some(host => getSimulatedBalancer(simulation, host)))
-    throw fail('no balancer is set up')
+    throw fail('no load balancer is set up')
   const dtr = getSimulatedDtr(simulation)
   const digest = `sha256:${hash('sha256', `${repository}:${tag}`)}`
   const user = `${login?.username ?? ''}:${makeUpSecret(folder, login?.secret ?? '')}`
@@ -44,5 +44,7 @@ export function requestImage(
   if (verb === 'push') request('prepare')
   const { code, stderr } = request(verb === 'push' ? 'push' : 'find')
   if (code === 0) return digest
-  throw fail(code === NOT_FOUND_CODE ? 'the registry does not have it' : stderr.trim() || 'no host is on')
+  throw fail(
+    code === NOT_FOUND_CODE ? 'the registry does not have this image' : stderr.trim() || 'no host is running',
+  )
 }

@@ -98,7 +98,7 @@ test.skipIf(cannot !== undefined)(
     writeFileSync(join(folder, 'again'), '')
     expect(await resume({ ...running, assume: `${step}=not-done` }, first.io)).toBe(0)
     expect(await aborting()).toBe(0)
-    expect(second.out).toMatch(/no command of \S+ is at work/)
+    expect(second.out).toMatch(/the journal shows no running command of \S+/)
   },
   30_000,
 )

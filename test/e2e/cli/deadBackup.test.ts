@@ -45,7 +45,7 @@ it('a backup that died after an upload is finished by the next, with its spool',
   await openShop()
   await cutShort(/^runbook-backup-kept .* swarm.tar/)
   expect(listSpool()).toContainEqual(expect.stringContaining('swarm.tar'))
-  expect(await type(0, 'backup create')).toContain('has died, and left nothing stopped')
+  expect(await type(0, 'backup create')).toContain('has died, but left no service stopped')
   expect(listSpool()).toEqual([])
 })
 

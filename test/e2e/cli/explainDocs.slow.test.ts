@@ -124,7 +124,7 @@ it('says of every code whether it can be accepted, as validate then holds it', (
 
 it('shows a step of the shipped example where there is one', () => {
   expect(readPage('dtr.join')).toContain('docker run')
-  expect(readPage('dtr.remove')).not.toContain('As planned')
+  expect(readPage('dtr.remove')).not.toContain('uses this step')
 })
 
 it('names public sources, each address on a line of its own', () => {

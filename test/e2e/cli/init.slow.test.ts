@@ -71,7 +71,7 @@ it('never writes over a file without a word', async () => {
   writeFileSync(path, 'mine\n')
   await expect(cluster.run(io => init({ ...args, out: 'mine.yml' }, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: 'mine.yml is there already',
+    message: 'mine.yml already exists',
   })
   expect(readFileSync(path, 'utf8')).toBe('mine\n')
   await cluster.run(io => init({ ...args, out: 'mine.yml', force: true }, io))

@@ -85,7 +85,9 @@ describe('an assistant beside a cluster', () => {
   })
 
   it('gets no host of a playbook that was not named, or has changed since', async () => {
-    expect((await assistant.call('plan', { playbook: 'dtr-ha.yml' })).text).toContain('is not served here')
+    expect((await assistant.call('plan', { playbook: 'dtr-ha.yml' })).text).toContain(
+      "is not one of this server's files",
+    )
     appendFileSync(join(cluster.folder, 'minimal.yml'), '\nfacts: { keys: { argv: [cat, /etc/shadow] } }\n')
     const { text, isError } = await assistant.call('plan', { playbook: 'minimal.yml' })
     expect(isError).toBe(true)

@@ -50,7 +50,7 @@ it('gives a registry a login, and a certificate for its name that can be made an
 
   writeFileSync(join(folder, 'runbook.yml'), read('runbook.yml').replace('registry.corp', 'images.corp'))
   expect(await run('validate runbook.yml')).not.toBe(0)
-  await expect(run('new certificate')).rejects.toThrow('registry-cert.pem is there already')
+  await expect(run('new certificate')).rejects.toThrow('registry-cert.pem already exists')
   expect(await run('new certificate --force')).toBe(0)
   expect(await run('validate runbook.yml'), shown.out).toBe(0)
 })
@@ -150,7 +150,7 @@ it.each(['dtr', 'registry', 'swarm'])(
 
 it('overwrites no file unless forced', async () => {
   writeFileSync(join(folder, 'runbook.yml'), 'mine')
-  await expect(run('new')).rejects.toThrow('is there already')
+  await expect(run('new')).rejects.toThrow('already exists')
   expect(read('runbook.yml')).toBe('mine')
   expect(await run('new --force')).toBe(0)
 })

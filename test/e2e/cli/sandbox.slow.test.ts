@@ -110,7 +110,7 @@ describe('a sandbox', () => {
 
   it('loses images, and gets them back from the backup', async () => {
     await expectExit('sandbox break images', 0)
-    await expectExit('sandbox pull team/app:1', 15, 'the registry does not have it')
+    await expectExit('sandbox pull team/app:1', 15, 'the registry does not have this image')
     await expectExit('restore site.yml --yes-name shop', 0)
     await expectExit('sandbox pull team/app:1', 0)
   })
@@ -256,7 +256,7 @@ stacks:
     expect([...requests]).toEqual([expect.stringContaining('--resolve shop.example.com:443:127.0.0.1')])
     expect(JSON.parse(read('report.json'))).toMatchObject({
       passed: true,
-      findings: ['the client of stack wiki would ask site at wiki.example.com, and is not tried'],
+      findings: ['the test client of stack wiki would reach site at wiki.example.com, so it is skipped'],
     })
   })
 

@@ -127,7 +127,7 @@ describe('a drill on spare hosts', () => {
         "the same 'backup.to'",
       ],
       ['disposable: true', 'disposable: true, mayReach: [198.51.100.0/24]', "'copy.mayReach'"],
-      ['disposable: true', '', 'does not call its hosts disposable'],
+      ['disposable: true', '', 'does not declare its hosts disposable'],
     ] as const) {
       writeFileSync(join(site.folder, 'spare.yml'), right.replace(from, to))
       const { code, text } = await site.type(DRILL)
@@ -143,7 +143,7 @@ describe('a drill on spare hosts', () => {
 
   it.each<[string, (site: Operated) => unknown]>([
     ['spare2 is a host of site', record('site')],
-    ['the record of cluster other', record('other')],
+    ["runbook's files of cluster other", record('other')],
     ["leads to 'hosts.d1'", site => (getOsState(site.simulation, 'spare2').address = '198.51.100.21')],
     [
       'volume db',

@@ -208,7 +208,7 @@ steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: 
     const { code, text } = await site.type(`${FILL} --dry-run`)
     const problem = mayWrite
       ? 'lets site-spare write to nas.example.com:/export'
-      : "runs steps of site, which may act on its data: 'Mount'"
+      : "inherits steps from site, which may change the data of site: 'Mount'"
     expect([code, text]).toEqual([exits.refused, expect.stringMatching(`RB0942.*${problem}`)])
     editFile(site, 'spare.yml', /$/, '\naccept: [{ code: RB0942, reason: the step is safe }]\n')
     expect((await succeed(site, `${FILL} --dry-run --json`)).stdout).toContain(

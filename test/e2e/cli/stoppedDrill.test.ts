@@ -30,9 +30,11 @@ it('lets --yes decide, unless the drill names who decides or may lose data', asy
     writeFileSync(join(site.folder, 'drill.yml'), `${head}\nphases: ${phases}\n`)
     return (await site.type('runbook drill run drill.yml --mode live --yes', 'n')).text
   }
-  expect(await run('{ declare: { approve: [lead] } }', 'undo')).toMatch(/declared by \S+ \(--yes\).*drill ended: done/s)
   expect(await run('{ declare: { approve: [lead] } }', 'repair')).toContain('said no')
-  expect(await run('{ declare: { approve: [operator] } }', 'undo')).toContain('ann said no')
+  expect(await run('{ declare: { approve: [operator] } }', 'undo')).toContain('said no')
+  expect(await run('{ declare: { approve: [lead] } }', 'undo')).toMatch(
+    /declared by \S+ \(--yes\).*drill ended: done/s,
+  )
 })
 
 it('says that a drill which stopped before its fault broke nothing, and advises no emergency stop', async () => {

@@ -37,7 +37,7 @@ it.each(['status', 'logs docker', 'new drill --force'])(
   line => {
     const { stderr } = typeBeside(['dtr-ha.yml'], line)
     expect(stderr).toMatch(
-      /^using dtr-ha.yml, the only playbook in this folder\n[^]*the playbook dtr-ha.yml cannot be used/,
+      /^using dtr-ha.yml, the only playbook in this folder\nrunbook: dtr-ha.yml has no hosts/,
     )
   },
 )

@@ -25,7 +25,7 @@ it.each([
   ],
   [
     `{ fault: { faults: [{ do: stop-engine, on: { host: w1 } }] } }, { detect: { by: monitor, timeout: 10s } }, ${undo}`,
-    /nothing was noticed.* = help: .*no client and no quorum.*`by: human`/,
+    /no failure was detected.* = help: .*no client and no quorum.*`by: human`/,
   ],
 ])('the plan of a drill that does not reach its end says what to change: %s', async (phases, advice) => {
   const file = join(folder, 'drill.yml')

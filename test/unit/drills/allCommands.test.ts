@@ -210,7 +210,7 @@ describe('the commands of drills', () => {
     expect(() => drillReportCommand({ ...report, verify: 'allowed' }, io)).toThrow('is not signed')
     expect(drillReportCommand({ ...report, sign: true, key: 'key' }, io)).toBe(exits.ok)
     expect(drillReportCommand({ ...report, verify: 'allowed' }, io)).toBe(exits.ok)
-    expect(takeOutput()).toContain('signed by alice, nothing was changed since')
+    expect(takeOutput()).toContain('signed by alice, and unchanged since then')
     appendFileSync(join(drillsDir, readdirSync(drillsDir)[0] ?? '', 'report.md'), 'x')
     expect(() => drillReportCommand({ ...report, verify: 'allowed' }, io)).toThrow(
       /was changed after alice signed it[^]*report\.md/,

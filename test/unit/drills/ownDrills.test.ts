@@ -80,9 +80,9 @@ it('notices the second fault by its own effects, and says that the figures span 
     expect.stringMatching(/2 healthy, should be 3$/),
   ])
   const source = { id: 'x', tool: '0', drill: of.drill, identity: of.identity, hosts: {}, journal: '' }
-  expect(buildDrillReport(source, events).findings).toEqual([expect.stringContaining('span 2 fault phases')])
+  expect(buildDrillReport(source, events).findings).toEqual([expect.stringContaining('has 2 fault phases')])
   const plan = renderDrillPlan(buildDrillPlanReport(of.drill, events, new Map()), plainStyle)
-  expect(plan).toContain('span 2 fault phases')
+  expect(plan).toContain('has 2 fault phases')
   const timedOut = events.map(event =>
     event.kind === 'fault' && event.state === 'undone' && event.host === 'm3'
       ? { ...event, by: 'timer' as const, at: new Date(Date.parse(event.at) - 1000).toISOString() }

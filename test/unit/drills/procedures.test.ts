@@ -58,11 +58,11 @@ it('judges a playbook without a quorum by its client, and assumes that its comma
 
 it.each([
   ['failover.yml', '198.51.100.2', '203.0.113.2', 'reaches db2 as root@203.0.113.2:22'],
-  ['drill.yml', 'undo: systemctl restart postgresql@15-main', '', "the fault lacks 'undo'"],
+  ['drill.yml', 'undo: systemctl restart postgresql@15-main', '', "the fault has no 'undo'"],
   ['drill.yml', 'do: command', 'do: stop-engine', "takes no 'run'"],
   ['drill.yml', 'from: db1, to: db2', 'from: db1', "'to' has no value"],
   ['drill.yml', 'recover: {', 'recover: { recipe: apply,', "takes neither 'procedure' nor 'with'"],
-  ['drill.yml', 'procedure: failover.yml,', '', "lacks 'recipe' or 'procedure'"],
+  ['drill.yml', 'procedure: failover.yml,', '', "has neither 'recipe' nor 'procedure'"],
 ])('refuses %s with %s changed', async (file, from, to, message) => {
   const { folder } = copyExample({ [file]: [from, to] })
   const errors = (await checkDrill(join(folder, 'drill.yml'))).filter(({ severity }) => severity === 'error')
@@ -80,7 +80,9 @@ it("passes on the command's values for which a procedure has a variable, and let
 
 it("misses a procedure's answers and secrets before any host is contacted", async () => {
   const { io } = copyExample()
-  await expect(drillRun({ ...RUN, mode: 'live' }, io)).rejects.toThrow("asks a person in 'recover', 'switch'")
+  await expect(drillRun({ ...RUN, mode: 'live' }, io)).rejects.toThrow(
+    "needs an answer for 'recover', 'switch'",
+  )
   const { procedureByPhase } = await loadValidDrill('drill.yml', io)
   await expect(openLocalSources(procedureByPhase, io)).rejects.toThrow('env:DB_PASSWORD')
 })

@@ -34,7 +34,7 @@ describe('the report of a completed drill', () => {
   it('begins with the result, the fault and what clients saw', () => {
     expect(html).toMatch(/every objective met<\/p>.*?<\/header>\s*<main><section><h2>What clients saw/s)
     expect(md).toMatch(
-      /every objective met\*\*\n\nFault: Stop the engine of d2; .*\n\n.*\n\n## What clients saw/,
+      /every objective met\*\*\n\nFault: Stop Docker Engine on d2; .*\n\n.*\n\n## What clients saw/,
     )
     expect(text).toMatch(/every objective met[^]*\nWhat clients saw\n +pull +\d+ of \d+ requests failed/)
     expect(text.indexOf('What clients saw')).toBeLessThan(text.indexOf('Objectives'))

@@ -104,7 +104,7 @@ it.each(['declare', 'detect'])(
     })
     expect({ outcome, last: events.at(-1) }).toMatchObject({
       outcome: 'aborted',
-      last: { detail: 'its faults were undone before the recovery' },
+      last: { detail: 'the faults were undone before the recovery' },
     })
     expect(describeRemainingFaults('d', of, 'aborted', [...past, ...events])).toBe('')
   },
@@ -148,8 +148,8 @@ it('does not say that timers bring managers back once a recovery has begun to go
   })
   await expect(first).rejects.toThrow(Killed)
   expect(before).toMatch(/stay active until their timers expire: .* on m\d/)
-  expect(before).not.toContain('had started to drop')
-  expect(left()).toContain('a recovery had started to drop members')
+  expect(before).not.toContain('had started to remove')
+  expect(left()).toContain('a recovery had started to remove members')
 })
 
 it('takes nothing for well that was last seen before it was broken', async () => {

@@ -72,7 +72,7 @@ it("posts the check on a merge queue's commit, which passes only with the approv
   await enqueue('b', first)
   expect(PULLS.map(world.isCheckGreen)).toEqual([true, false])
   expect(world.read('b', 'plan')).toBe(approvedPlan)
-  expect(world.read('b', 'status')).toContain('verdict of the merge queue')
+  expect(world.read('b', 'status')).toContain('comes from the merge queue')
   world.state.main = world.pulls.a.history.mergedAs = first
   expect((await world.apply('a')).code).toBe(0)
 })
@@ -154,5 +154,9 @@ it('applies no open pull request, and keeps its exit code if the outcome cannot 
   state.main = pulls.a.history.mergedAs = world.merge(state.main, headOf('a'))
   pulls.a.moods.readOnly = true
   const { code, log } = await world.apply('a')
-  expect([code, world.readHost('a'), log]).toEqual([0, 'a1', expect.stringContaining('was not told')])
+  expect([code, world.readHost('a'), log]).toEqual([
+    0,
+    'a1',
+    expect.stringContaining('could not post to the pull request'),
+  ])
 })

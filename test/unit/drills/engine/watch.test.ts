@@ -18,7 +18,7 @@ function watch(downFromSecond: number) {
 
 it.each([
   ['has no majority', 0, 'not healthy after 3 s'],
-  ['loses its majority during the soak', 5, 'is not any more'],
+  ['loses its majority during the soak', 5, 'has failed again'],
 ])('a verification fails if the cluster %s', async (_, downFromSecond, message) => {
   const { runtime, monitor } = watch(downFromSecond)
   const phase = { kind: 'verify', groups: 'majority', withinSeconds: 3, soakSeconds: 10 }

@@ -12,5 +12,5 @@ it('a push gets through while one balancer is left, and fails once all are wiped
   site.reinstall(['lb1'])
   expect(push()).toMatch(/^sha256:/)
   site.reinstall(['lb2'])
-  expect(push).toThrow('no balancer is set up')
+  expect(push).toThrow('no load balancer is set up')
 })

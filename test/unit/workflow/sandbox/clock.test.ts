@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { createSkippingClock } from '../../../src/workflow/sandbox/clock.ts'
+import { createSkippingClock } from '../../../../src/workflow/sandbox/clock.ts'
 
 it('sets no negative timer if a sleep becomes due between two readings of the clock', async () => {
   const setTimer = vi.spyOn(globalThis, 'setTimeout')
