@@ -140,7 +140,6 @@ const READING_COMMANDS = [
 export function isReadingWithoutFile({ command, operands, given }: TypedLine): boolean {
   if (!command || ['f', 'file', 'playbook'].some(flag => flag in given)) return false
   if (command.name === 'new') return operands.join(' ') === 'drill'
-  return (
-    READING_COMMANDS.includes(command.name) && operands.length === countRequiredOperands(command.entry) - 1
-  )
+  const isFileMissing = operands.length === countRequiredOperands(command.entry) - 1
+  return isFileMissing && READING_COMMANDS.includes(command.name)
 }

@@ -155,10 +155,7 @@ export const flags = {
     'Like --check, but also save the responses to this file, with secrets, names and addresses removed',
   ),
   waive: stringFlag('Skip the failed DTR health check that the run reported; requires --reason'),
-  answer: {
-    describe: 'Answer the prompt that the run is waiting for',
-    choices: ['yes', 'no', 'skip', 'stop'],
-  },
+  answer: { describe: "Answer the run's open prompt", choices: ['yes', 'no', 'skip', 'stop'] },
   evidence: {
     ...stringFlag('With --answer yes: evidence for a manual step (NAME=VALUE); may be repeated'),
     repeats: 'list',

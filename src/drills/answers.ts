@@ -19,6 +19,8 @@ import { forecastLosses } from './losses.ts'
 /** Answers to a drill's prompts, read from a file instead of being typed. The key is the id of the phase that asks. */
 export type Answers = ReadonlyMap<string, Answer>
 
+export type AnswerFlags = { readonly answers?: string; readonly yes?: boolean }
+
 export function readAnswers(file: string | undefined, io: Io): Answers {
   if (file === undefined) return new Map()
   const invalidFile = (problem: string): CommandError =>
@@ -53,10 +55,12 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
 }
 
 /**
- * Adds the answers that `--yes` gives: it agrees in each `declare` phase, since the drill file already names the recovery and its
+ * Reads the answers file, and adds what `--yes` answers. It agrees in each `declare` phase, since the drill file already names the recovery and its
  * hosts. On real hosts, a person must still decide if the file names that person, or if the recovery may lose data.
  */
-export function withDecisionsConfirmed(answers: Answers, { drill, playbook }: ValidDrill): Answers {
+export function collectAnswers({ drill, playbook }: ValidDrill, flags: AnswerFlags, io: Io): Answers {
+  const answers = readAnswers(flags.answers, io)
+  if (!flags.yes) return answers
   const user = localUserName()
   const mayLoseData =
     doesDrillUseBackups(drill) ||

@@ -79,10 +79,7 @@ export async function rehearseDrillFaults(
       ...(pairs.length > 0 && { pairs: pairs.length }),
       seed: sampling.seed,
       inDoubt: endedEarly,
-      stuck: [
-        ...baseline.activeFaults.map(fault => `still active after a run without injected failures: ${fault}`),
-        ...stuck,
-      ],
+      stuck: [...baseline.activeFaults.map(fault => `still active after a normal run: ${fault}`), ...stuck],
       diverged: [],
       wrong: [],
     },

@@ -37,10 +37,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   for (const { step, host, shown } of commands)
     io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes)
-    await requireConfirmation(
-      'Kill the listed commands? Their outcome will be unknown; nothing is undone.',
-      io,
-    )
+    await requireConfirmation('Kill these commands? Their outcome will be unknown; nothing is undone.', io)
   await using connection = await connectToRunHosts(origin, plan, io)
   const { runtime, sessions } = connection
   let code: number = exits.ok

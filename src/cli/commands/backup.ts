@@ -396,9 +396,7 @@ async function verifyBackupSet(args: ReadArgs, io: Io): Promise<number> {
     const problems = fileProblems.map(({ text }) => text)
     const mustMendRepository = await isRepositoryDamaged()
     if (mustMendRepository && problems.length === 0)
-      problems.push(
-        'the restic repository was found damaged; only a check with --read-data 100 can clear that',
-      )
+      problems.push('the restic repository is marked as damaged; only --read-data 100 can clear that')
     const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
     const caveats = listCaveats(backupSet.data)
     for (const caveat of caveats)

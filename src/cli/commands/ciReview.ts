@@ -64,9 +64,7 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
     () => true,
     (problem: unknown) => {
       if (!(problem instanceof NotAllowed)) throw problem
-      io.err(
-        `no status check could be posted, so this job's exit code gives the result: ${problem.message}\n`,
-      )
+      io.err(`no status check could be posted, so the exit code gives the result: ${problem.message}\n`)
       return false
     },
   )

@@ -6,13 +6,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { handleInterrupts, reportAndExitNow } from '../../adapters/terminal/signals.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
-import {
-  type Answers,
-  needsHumanAnswer,
-  readAnswers,
-  requireAnswers,
-  withDecisionsConfirmed,
-} from '../../drills/answers.ts'
+import { type AnswerFlags, collectAnswers, needsHumanAnswer, requireAnswers } from '../../drills/answers.ts'
 import type { PhasePlan } from '../../drills/engine/context.ts'
 import { computeDrillMetrics, evaluateObjectives } from '../../drills/engine/metrics.ts'
 import { computeDrillState } from '../../drills/engine/state.ts'
@@ -60,9 +54,7 @@ import {
 import { StoreError } from '../../run/store.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 
-interface DrillArgs {
-  readonly answers?: string
-  readonly yes?: boolean
+interface DrillArgs extends AnswerFlags {
   readonly json?: boolean
   readonly drillsDir: string
   readonly lockTimeout?: string
@@ -112,11 +104,6 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   return executeDrill(loaded, drillFolder, undefined, args, io).catch((error: unknown) =>
     rethrowWithHelpIfJournalUnwritable(error, loaded, drillFolder.id),
   )
-}
-
-function collectAnswers(loaded: ValidDrill, { answers: file, yes }: DrillArgs, io: Io): Answers {
-  const answers = readAnswers(file, io)
-  return yes ? withDecisionsConfirmed(answers, loaded) : answers
 }
 
 function withoutWipe(loaded: ValidDrill): ValidDrill {
@@ -182,7 +169,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   const proceduresThatAsk = listPhasesThatAsk(loaded.procedureByPhase).filter(phase => !state.done.has(phase))
   requireAnswers(
     { ...loaded.drill, phases: remainingPhases },
-    readAnswers(args.answers, io),
+    collectAnswers(loaded, args, io),
     io,
     proceduresThatAsk,
   )

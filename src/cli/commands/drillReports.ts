@@ -114,11 +114,8 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
     return exits.ok
   }
   if (args.format === 'text') {
-    const summary = renderDrillSummary(
-      buildSavedDrillReport(savedDrill),
-      outStyle,
-      buildEarlierReports(savedDrill),
-    )
+    const earlier = buildEarlierReports(savedDrill)
+    const summary = renderDrillSummary(buildSavedDrillReport(savedDrill), outStyle, earlier)
     out(args.out === undefined && io.isScreen ? wrapForTerminal(summary, io) : summary)
   } else out(renderSavedDrill(savedDrill, args.format))
   return exits.ok

@@ -79,9 +79,5 @@ async function readSpec(service: string, topology: Topology, sessions: Sessions)
       if (!(error instanceof Unreachable)) throw error
     }
   }
-  throw new CommandError(
-    'failed',
-    `no manager lists the service ${service}`,
-    '`runbook status FILE` shows why',
-  )
+  throw new CommandError('failed', `no manager lists service ${service}`, '`runbook status FILE` shows why')
 }

@@ -222,10 +222,7 @@ function parseRepositoryFlag(
 ): RestoreSource['only'] {
   const refuse = (message: string, help: string) => new CommandError('usage', `--repository ${message}`, help)
   if ((volume ?? to ?? path ?? service) !== undefined)
-    throw refuse(
-      'cannot be combined with --volume, --to, --path or --service',
-      'run a separate restore for each',
-    )
+    throw refuse('cannot be combined with --volume, --to, --path or --service', 'run separate restores')
   if (!topology.registry)
     throw refuse(
       'is for the open-source registry, which the playbook does not declare',
@@ -248,7 +245,7 @@ function parseServiceFlag(
     throw new CommandError(
       'usage',
       '--service cannot be combined with --volume or --to',
-      'run a separate restore for each',
+      'run separate restores',
     )
   const names = listBackedUpServices(topology).map(({ name }) => name)
   if (names.includes(service)) return { volumes: [], service }
@@ -265,11 +262,7 @@ export function parseVolumeFlags(
   { topology }: ValidPlaybook,
 ): RestoreSource['only'] {
   if (volume === undefined && to !== undefined)
-    throw new CommandError(
-      'usage',
-      '--to names the host for a volume, but no volume was given',
-      'name the volume with --volume',
-    )
+    throw new CommandError('usage', '--to needs a volume', 'name the volume with --volume')
   if (volume === undefined) return undefined
   const known = listTrackedVolumes(topology)
   const volumes = volume.split(',').map(wanted => {

@@ -45,9 +45,7 @@ export async function sandboxUp(
   if (found === undefined || settings === undefined) await createSandbox(found, args, io)
   else {
     if (args.file !== undefined || args.bare)
-      io.err(
-        `${found} already exists, and keeps its hosts and its ${settings.playbook}; delete the folder to start again\n`,
-      )
+      io.err(`${found} exists, and keeps its hosts and its ${settings.playbook}; delete it to start over\n`)
     writeState(found, 'settings', { ...settings, isUp: true })
   }
   const sandbox = openSandbox(io)

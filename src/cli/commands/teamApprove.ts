@@ -35,10 +35,7 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
   return TeamClient.use(await resolveDatabaseUrl(args.database, io), async client => {
     const change = await client.find(args.change)
     if (change.stage !== 'to approve' || change.plan === undefined)
-      throw new CommandError(
-        'usage',
-        `${args.change} is not waiting for an approval: ${describeChangeStage(change)}`,
-      )
+      throw new CommandError('usage', `${args.change} awaits no approval: ${describeChangeStage(change)}`)
     const saved = readSavedPlan(change.plan)
     const by = args.as ?? localUserName()
     const shownDigest = await client.findShownPlan(change.id, localUserName())

@@ -243,8 +243,7 @@ async function checkPreconditions(context: PhaseContext, recorder: DrillRecorder
 }
 
 function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardResult {
-  if (setup.quorums.length === 0)
-    return [true, 'the playbook has no quorum, so only the test clients are checked']
+  if (setup.quorums.length === 0) return [true, 'the playbook has no quorum, so only clients are checked']
   const counts = monitor.memberCounts()
   if (Object.keys(counts).length === 0) return [false, 'no member answered']
   const isEveryMemberUp = Object.values(counts).every(({ up, members }) => up === members)
@@ -265,10 +264,7 @@ function describeMissingMembers({ quorums }: DrillContext, counts: GroupCounts):
 function describeOtherVoters(inPlaybook: GroupCounts, allVoters: GroupCounts = {}): readonly string[] {
   return Object.entries(allVoters)
     .filter(([name, { up, members }]) => up < members && hasFewerMembersThan(members, inPlaybook[name]))
-    .map(
-      ([name, { up, members }]) =>
-        `${nameQuorums([name])}: ${up} of ${members} healthy, counting members that the playbook does not name`,
-    )
+    .map(([name, all]) => `${formatQuorumMemberCounts({ [name]: all })}, counting those not in the playbook`)
 }
 
 function hasFewerMembersThan(expected: number, quorum: GroupCounts[string] | undefined): boolean {

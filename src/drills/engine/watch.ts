@@ -238,9 +238,6 @@ function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
 
 export function formatAbortRule(rule: AbortRule): string {
   const { canary: service, below: minMembersUp = 1, quorum = '', forSeconds } = rule
-  const condition =
-    service === undefined
-      ? `${nameQuorums([quorum])}: fewer than ${minMembersUp} are healthy`
-      : `${service} fails`
-  return `${condition} for ${forSeconds} s`
+  if (service !== undefined) return `${service} fails for ${forSeconds} s`
+  return `${nameQuorums([quorum])}: fewer than ${minMembersUp} are healthy for ${forSeconds} s`
 }

@@ -118,12 +118,7 @@ function buildResultSections(report: DrillReport): readonly DrillSection[] {
 function buildTrendSection(report: DrillReport, earlier: readonly DrillReport[]): DrillSection {
   const comparison = compareWithPreviousRun(report, earlier)
   if (!comparison) return { ...section('Trend'), chart: 'trend' }
-  const rows = comparison.changes.map(({ name, before, seconds, change }) => [
-    name,
-    formatSeconds(before),
-    formatSeconds(seconds),
-    change,
-  ])
+  const rows = comparison.changes.map(({ name, before, now, change }) => [name, before, now, change])
   const changes = table(['measurement', 'that run', 'this run', 'change'], rows)
   return { ...section('Trend', `${comparison.heading}:`, changes), chart: 'trend' }
 }
@@ -139,11 +134,7 @@ function buildTimelineSection(report: DrillReport): DrillSection {
 }
 
 function buildQuorumSection({ groups: { before, after } }: DrillReport): DrillSection {
-  const rows = Object.entries(before).map(([name, counts]) => [
-    nameQuorums([name]),
-    counts,
-    after[name] ?? 'not known',
-  ])
+  const rows = Object.entries(before).map(([key, up]) => [nameQuorums([key]), up, after[key] ?? 'not known'])
   const chartAsText = table(['quorum', 'healthy before the drill', 'healthy after the drill'], rows)
   return { ...section('Quorums'), chart: 'quorum', ...(rows.length > 0 && { chartAsText }) }
 }

@@ -26,7 +26,9 @@ export function compareWithPreviousRun(report: DrillReport, earlier: readonly Dr
   const changes = listMeasurements(report).flatMap(({ name, seconds }) => {
     const before = measuredBefore.find(one => one.name === name)?.seconds
     const change = isRtoOrRpo(name) ? formatChange(seconds, before) : undefined
-    return change === undefined ? [] : { name, before, seconds, change }
+    return change === undefined
+      ? []
+      : { name, before: formatSeconds(before), now: formatSeconds(seconds), change }
   })
   const heading = `Compared with the last completed run (${formatUtcTime(previous.startedAt)})`
   return changes.length === 0 ? undefined : { heading, changes }

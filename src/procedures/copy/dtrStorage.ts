@@ -37,10 +37,7 @@ export function withStorageOfCopy(topology: Topology, step: Step): Step {
   ]
   return {
     ...step,
-    notes: [
-      ...(step.notes ?? []),
-      `DTR uses the storage of ${topology.name}, not the storage named in the backup`,
-    ],
+    notes: [...(step.notes ?? []), `DTR uses the storage of ${topology.name}, not the original's`],
     run: step.run.flatMap(op => (isDtrRestore(op) ? restoreAndSwitch(op) : op)),
     goal: isAttachedLater ? step.goal : [...step.goal, hasOwnStorage],
   }

@@ -170,8 +170,7 @@ export function checkHostsAreApart(
   if (!original || isBeforeFirstQuery(facts)) return []
   const ofHosts = lockableHosts(topology).flatMap(host => {
     const answer = readCopyHost(topology, facts, host)
-    const help =
-      'this check needs root, the program `ip`, and a Docker Engine that either answers or is stopped'
+    const help = 'this check needs root, the program `ip`, and Docker either answering or stopped'
     if (!answer)
       return createFinding('RB0944', ['hosts', host], `cannot tell which cluster ${host} belongs to`, help)
     const hasOriginalManager = original.addresses.some(({ address }) => answer.peer.includes(address))

@@ -66,10 +66,8 @@ export function checkNoClusterRuns(
   const getsImages = registry && set.images?.kind === 'copy' && !(hasSwarm && hasRegistry)
   const getsData =
     getsDtr || getsImages || hasServiceData || mustRestoreVolumesIntoRunningSwarm(topology, facts, set)
-  const outcome = getsData
-    ? 'would add only the missing data, and cut it off from the network'
-    : 'would restore nothing, and cut it off from the network'
-  const message = `${name} already runs, so a full restore from ${set.cluster} ${outcome}`
+  const outcome = getsData ? 'add only the missing data' : 'restore nothing'
+  const message = `${name} already runs, so a full restore from ${set.cluster} would ${outcome}, and cut it off from the network`
   const help = `check that the two playbooks are not swapped. To replace some data of ${name}, name it with --volume. To replace all, first run \`runbook reset FILE\`, and delete the volumes that it keeps`
   const ifWanted = getsData ? `. To add the missing data, accept RB0940 in the playbook of ${name}` : ''
   return [createFinding('RB0940', ['hosts'], message, help + ifWanted)]

@@ -124,11 +124,7 @@ export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: reado
   if (part === 'address') return moveAddress(hosts, names)
   if (part === 'storage' || part === 'images') {
     if (names.length > 0)
-      throw new CommandError(
-        'usage',
-        `all hosts share the ${part}, so name no host`,
-        `runbook sandbox break ${part}`,
-      )
+      throw new CommandError('usage', `all hosts share the ${part}`, `runbook sandbox break ${part}`)
     if (damage.listStores(simulation).length === 0)
       throw new CommandError(
         'usage',

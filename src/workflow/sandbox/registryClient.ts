@@ -44,7 +44,5 @@ export function requestImage(
   if (verb === 'push') request('prepare')
   const { code, stderr } = request(verb === 'push' ? 'push' : 'find')
   if (code === 0) return digest
-  throw fail(
-    code === NOT_FOUND_CODE ? 'the registry does not have this image' : stderr.trim() || 'no host is running',
-  )
+  throw fail(code === NOT_FOUND_CODE ? 'the registry has no such image' : stderr.trim() || 'no host runs')
 }

@@ -83,7 +83,7 @@ describe('rehearse', () => {
     )
     const late = { ...of, drill: { ...of.drill, phases } }
     const { rehearsed } = await rehearseDrillFaults(late, { most: 1, seed: 1 }, io)
-    expect(rehearsed.stuck.join('\n')).toMatch(/still active after a run without injected failures: d1: /)
+    expect(rehearsed.stuck.join('\n')).toMatch(/still active after a normal run: d1: /)
   })
 
   it('takes no flag of plans with a drill, and names a playbook where there is no file', async () => {

@@ -110,7 +110,7 @@ describe('a sandbox', () => {
 
   it('loses images, and gets them back from the backup', async () => {
     await expectExit('sandbox break images', 0)
-    await expectExit('sandbox pull team/app:1', 15, 'the registry does not have this image')
+    await expectExit('sandbox pull team/app:1', 15, 'the registry has no such image')
     await expectExit('restore site.yml --yes-name shop', 0)
     await expectExit('sandbox pull team/app:1', 0)
   })
