@@ -132,7 +132,10 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
           ...renderDrainedHosts(report, style),
           ...renderHintForEdits(report),
         ]
-  return `${[...lines, ...(report.next === '' ? [] : [`next: ${style.bold(report.next)}`])].join('\n')}\n`
+  // Only a person may answer a question, so none of the commands that answer it is offered as the next command.
+  const needsAnswer = report.isPlainResume && run.outcome === 'failed' && isWaitingForAnswer(run)
+  const hasNext = report.next !== '' && !report.isStage && !needsAnswer
+  return `${[...lines, ...(hasNext ? [`next: ${style.bold(report.next)}`] : [])].join('\n')}\n`
 }
 
 /**
@@ -141,7 +144,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
  */
 export function renderStageSummary(report: RunReport, style: Style, isBrief = false): string {
   if (report.run.outcome !== 'done')
-    return renderRunSummary({ ...report, next: '', isStage: true }, style, isBrief).trimStart()
+    return renderRunSummary({ ...report, isStage: true }, style, isBrief).trimStart()
   return `${renderHeadline({ ...report, plan: escapePlanForDisplay(report.plan) }, style).join('\n')}\n`
 }
 
@@ -353,7 +356,7 @@ function renderOpenQuestion(step: Step, question: string, { next }: RunReport, s
     '',
     style.yellow(`waiting: ${step.title} (${step.id})`),
     ...question.split('\n').flatMap(line => wrapText(`  ${line}`, style.columns, '  ')),
-    '  Resume the run in a terminal, or answer with one of these commands:',
+    '  Answer with one of these commands, or resume in a terminal without --answer:',
     ...listAnswerFlags(findQuestion(step)?.answer ?? null).map(flags => `    ${next} ${flags}`),
   ]
 }

@@ -14,32 +14,33 @@ export function formatAssumptions(
   return all.map(([id, done]) => `${id}=${done ? 'done' : 'not-done'}`).join()
 }
 
-/** Returns the operator's options after a run in which it is unknown whether a step completed. */
+/** Returns the alternatives to a plain resume, after a run in which it is unknown whether a step completed. */
 export function formatInDoubtAdvice({ steps }: Pick<Run, 'steps'>, id: string): string {
   const [step = '', stepRun] = [...steps].find(([, run]) => run.state === 'in-doubt' && run.failure) ?? []
   const failure = stepRun?.failure
   // An interrupted step has no command still running, so the usual advice to resume is enough.
   if (failure?.why === 'interrupted') return ''
+  // The resume asks the host for the step's result. Nobody has to decide unless the host cannot tell.
+  if (failure?.why === 'unreachable')
+    return `Resume when ${failure.host} is back. If it is gone for good, \`runbook status\` shows what to do.\n`
   const requests = [...steps].flatMap(([key, run]) =>
     run.failure && 'hasEnded' in run.failure ? { id: key } : [],
   )
   const resume = (isDone: boolean): string =>
     `  runbook resume ${id} --assume ${formatAssumptions(new Map(), requests.length > 0 ? requests : [{ id: step }], isDone)}`
-  const choices = [
-    ...(requests.length > 0
+  const lines =
+    requests.length > 0
       ? [
-          'The request may have reached the server, so a plain resume does not repeat it. Choose one of:',
-          `${resume(false)}   send it again`,
-          `${resume(true)}       go on without sending it again`,
+          'The request may have reached the server, so a plain resume does not repeat it. To send it again:',
+          resume(false),
+          'To continue without sending it again:',
+          resume(true),
         ]
       : [
-          'Look at the host, then one of:',
-          `${resume(true)}       the step completed`,
-          `${resume(false)}   it did not: run it again`,
-          `  runbook rollback ${id}   undo what this run changed`,
-        ]),
-    `  runbook abandon ${id}    leave it as it is\n`,
-  ].join('\n')
-  if (failure?.why !== 'unreachable') return choices
-  return `When ${failure.host} is reachable again, a resume can ask it for the step's result:\n  runbook resume ${id}\n${choices}`
+          'If a resume cannot tell either, check the host. If the step has completed:',
+          resume(true),
+          'If it has not, run it again:',
+          resume(false),
+        ]
+  return `${lines.join('\n')}\n`
 }

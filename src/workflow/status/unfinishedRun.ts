@@ -87,7 +87,10 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
     state: state.is,
     advice: sanitizeOutput(`State: ${state.why}.${manualWays}`),
   }
-  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : manualWays}`
+  const mayGoOnWithoutHosts = state.is === 'waiting' && mayBeClosed !== undefined
+  const say = mayGoOnWithoutHosts
+    ? adviseOnWaitingRun(state.hosts, address, isOldPlanUnwanted)
+    : `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : manualWays}`
   const command = adviseOnRun(state, address)
   const closing = {
     heading: `close run ${id}. Nothing is undone, and the rest of its plan does not run`,
@@ -103,15 +106,25 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
     },
   ]
   // Abandoning the run comes second, so that a script which runs the first advised command does not do it.
-  if (state.is === 'waiting' && mayBeClosed !== undefined)
+  if (mayGoOnWithoutHosts)
     advice.push({
-      say: 'continue without the run',
+      say: 'close the unfinished run, and repair the cluster',
       ...closing,
       next: [],
       isRepair: true,
       givesUp: state.hosts,
     })
   return { advice, report }
+}
+
+function adviseOnWaitingRun(
+  hosts: readonly string[],
+  address: RunAddress,
+  isOldPlanUnwanted = false,
+): string {
+  const resume = isOldPlanUnwanted ? undefined : adviseOnRun({ is: 'resumable', why: '' }, address)
+  const command = formatCommand(resume ?? { verb: 'repair', file: address.file })
+  return `bring ${hosts.join(', ')} back (power, network), then run \`${command}\`.`
 }
 
 interface Judged {

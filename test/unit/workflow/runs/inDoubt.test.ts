@@ -15,13 +15,15 @@ it('names the step that is in doubt, and asks a host that was out of reach first
     { steps: steps({ why: 'unreachable', host: 'a', detail: 'gone', help }) },
     'run-1',
   )
-  expect(lost).toMatch(/^When a is reachable again, .*\n {2}runbook resume run-1\nLook at the host/)
+  expect(lost).toBe('Resume when a is back. If it is gone for good, `runbook status` shows what to do.\n')
   const shown = 'web join'
   const gone = formatInDoubtAdvice(
     { steps: steps({ why: 'in-doubt', host: 'a', op: 0, shown, detail: 'gone' }) },
     'run-1',
   )
-  expect(gone).toMatch(/^Look at the host, then one of:\n {2}runbook resume run-1 --assume web\.join@a=done/)
+  expect(gone).toMatch(
+    /check the host.*\n {2}runbook resume run-1 --assume web\.join@a=done\n.*\n.*=not-done\n$/,
+  )
 })
 
 it('asks nobody about a step that only a store or an answer was missing for', () => {
