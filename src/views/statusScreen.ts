@@ -215,16 +215,18 @@ function formatMembers(members: Members | undefined, isServed: boolean, width: n
 
 const DATA_LABELS = {
   lost: 'LOST',
-  absent: 'none found',
   there: 'present',
+  absent: 'not found',
   unknown: 'not checked',
 } as const
 
 function describeData(data: readonly DataReport[]): readonly RowPart[] {
-  return Object.entries(DATA_LABELS).flatMap(([state, label]) => {
-    const names = data.filter(dataItem => dataItem.state === state).map(({ name }) => name)
+  const emptyRegistry = data.find(({ name, state }) => name === 'images' && state === 'absent')
+  const parts = Object.entries(DATA_LABELS).flatMap(([state, label]) => {
+    const names = data.filter(one => one.state === state && one !== emptyRegistry).map(({ name }) => name)
     return names.length === 0 ? [] : [[`${label}: `, names] as const]
   })
+  return emptyRegistry ? [...parts, ['the registry has no images']] : parts
 }
 
 const FLAW_LABELS = {
@@ -340,7 +342,6 @@ function renderFooter(
   const drift = changes[0]
     ? `${pluralize(changes.length, 'change')} (${changes[0].title}${changes.length > 1 ? ', ...' : ''})`
     : withoutChanges
-  const ofNotes = notes[0] ? `${pluralize(notes.length, 'note')}: ${notes[0].message}` : undefined
   // During an outage, most steps are pending or cannot be checked, so the line about drift from the playbook would be noise.
   const showsDrift =
     report.verdict === 'ok' ||
@@ -348,11 +349,22 @@ function renderFooter(
   const summary = [
     ...(showsDrift && !report.edit ? [`Drift: ${drift}`] : []),
     ...(showsDrift && report.driftBesideEdit ? [`Drift apart from the edit: ${drift}`] : []),
-    ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),
-  ]
+  ].map(line => truncate(line, style.columns))
   const more = style.dim(`more: ${command} --verbose`)
-  const footer = ['', ...summary.map(line => truncate(line, style.columns)), more]
-  return footer.length <= room ? footer : ['', more]
+  const noteLines = report.verdict === 'ok' ? describeNotes(notes, style.columns) : [[]]
+  const footers = noteLines.map(lines => ['', ...summary, ...lines, more])
+  return footers.find(footer => footer.length <= room) ?? ['', more]
+}
+
+/** Returns two forms of the lines about notes: with the whole first note, and for a full screen, with just the codes. */
+function describeNotes(notes: StatusReport['findings'], columns: number): readonly (readonly string[])[] {
+  if (!notes[0]) return [[]]
+  const count = pluralize(notes.length, 'note')
+  const codes = [...new Set(notes.map(({ code }) => code))]
+  return [
+    wrapText(`${count}${notes.length > 1 ? ', the first' : ''}: ${notes[0].message}`, columns, '  '),
+    [`${count}: ${joinFirstNames(codes, MAX_NAMES_IN_VERDICT)}`],
+  ]
 }
 
 /** Renders a short form of `runbook status` for other commands to print at their end: health, first problem and advice. */

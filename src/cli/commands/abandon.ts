@@ -58,9 +58,8 @@ async function giveUpRun(args: AbandonArgs, by: 'user' | 'repair', io: Io): Prom
   markAbandoned(runFolder, by)
   if (by === 'user') await allowNewApply(storedRun, unreachable, io)
   if (unreachable.length === 0) discardRun(runFolder)
-  io.out(
-    `${runFolder.id} is abandoned; ${freedHosts === 1 ? '1 host is' : `${freedHosts} hosts are`} unlocked\n`,
-  )
+  const unlocked = freedHosts === 1 ? '; 1 host is unlocked' : `; ${freedHosts} hosts are unlocked`
+  io.out(`${runFolder.id} is abandoned${freedHosts === 0 ? '' : unlocked}\n`)
   if (plan.steps.some(({ cleanup }) => cleanup)) {
     const run = replayJournal(storedRun)
     for (const line of [...describeCleanup(plan, run), ...adviseCleanupOfRestoreTrial(plan, run)])

@@ -22,7 +22,7 @@ import { withAdviceOnOpenRun } from '../../workflow/status/openRun.ts'
 import { readForStatus } from '../../workflow/status/readForStatus.ts'
 import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { watchStatus } from '../../workflow/status/watch.ts'
-import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { loadPlaybookForStatus } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
 import type { Observation } from '../../workflow/observe/observation.ts'
 
@@ -93,7 +93,7 @@ async function withStatusReportCollector<T>(
   io: Io,
   use: (collectReport: () => Promise<StatusReport>, hosts: readonly string[]) => Promise<T>,
 ): Promise<T> {
-  const written = await loadValidPlaybook(args.file, io)
+  const written = await loadPlaybookForStatus(args.file, io)
   const options = args.withoutPush && { withoutPush: true as const }
   const { drillsDir = '.runbook/drills' } = args
   const overdue = findOverdueDrills(written.path, written.topology.hosts, drillsDir, io)

@@ -129,6 +129,10 @@ export const loadValidPlaybook = (...args: LoadArgs) => load({ toleratesRisks: t
 export const loadPlaybookForItsHosts = (...args: LoadArgs) =>
   load({ toleratesRisks: true, needsNoVariables: true }, ...args)
 
+/** Like `loadValidPlaybook`, for `status`. It ignores the steps of a procedure, so a procedure's inputs need no values. */
+export const loadPlaybookForStatus = (...args: LoadArgs) =>
+  load({ toleratesRisks: true, skipsProcedure: true }, ...args)
+
 /** Loads a playbook that another file refers to. Variables are set from `values` instead of `--set`. */
 export const loadPlaybookWithValues = (
   file: string,
@@ -141,10 +145,11 @@ interface LoadOptions {
   readonly values?: readonly string[]
   readonly toleratesRisks?: true
   readonly needsNoVariables?: true
+  readonly skipsProcedure?: true
 }
 
 async function load(
-  { toleratesRisks, needsNoVariables, values }: LoadOptions,
+  { toleratesRisks, needsNoVariables, skipsProcedure, values }: LoadOptions,
   given: string | PlaybookSource,
   io: Io,
   prune = false,
@@ -167,6 +172,11 @@ async function load(
   const check = () =>
     loadWithAllRules(rules => loadPlaybook(source, rules, set, toleratesRisks, inventory), checks)
   let checked = await check()
+  if (skipsProcedure && checked.missingInputs) {
+    const open = checked.missingInputs.map(leaveInputOpen)
+    const withOpenInputs = loadPlaybook(source, () => [], [...set, ...open], toleratesRisks, inventory)
+    if (withOpenInputs.topology?.procedure) checked = withOpenInputs
+  }
   if (checked.missingInputs && io.interactive && !values && !needsNoVariables) {
     set = [...set, ...(await askForInputs(checked.missingInputs, remembered, io))]
     rememberSetValues(named, file, set)

@@ -31,7 +31,7 @@ it('lists the missing inputs to a script, but not to commands that need none', a
   expect(code).toBe(10)
   expect(text).toMatch(/'ticket' has no value: Change ticket.*--set ticket=VALUE.*'to' has no value/)
   expect(text).not.toContain('input-to')
-  for (const command of ['validate', 'history'])
+  for (const command of ['validate', 'history', 'status'])
     expect(await site.type(`runbook ${command} move.yml`, NO_TERMINAL)).toMatchObject({
       code: 0,
       text: expect.not.stringContaining('RB0') as string,
