@@ -36,7 +36,7 @@ export function describeFailure(failure: Failure): string {
     case 'unobservable':
       return `${failure.host} could not be queried: ${failure.detail}`
     case 'interrupted':
-      if (failure.unanswered !== undefined) return `nobody has answered: ${failure.unanswered}`
+      if (failure.unanswered !== undefined) return `this question was not answered: ${failure.unanswered}`
       return failure.refused || failure.declined
         ? failure.detail
         : `interrupted on ${failure.host}: ${failure.detail}`
@@ -47,7 +47,7 @@ export function describeFailure(failure: Failure): string {
     case 'goal-not-met':
       if (failure.awaited !== undefined)
         return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
-      return `every command succeeded, yet after ${formatDuration(failure.afterSeconds)} ${failure.check.fact}@${failure.check.host} differs: ${describeMismatch(failure.check.is, failure.seen)}`
+      return `every command succeeded, but after ${formatDuration(failure.afterSeconds)} the check ${failure.check.fact}@${failure.check.host} still fails: ${describeMismatch(failure.check.is, failure.seen)}`
     case 'exit':
       return (
         failure.lastLines.find(isCause)?.slice(CAUSE_PREFIX.length) ??

@@ -104,7 +104,7 @@ export function renderRepairEnd(
   const reminderLines = reminder ? wrapText(`${escapeToOneLine(reminder)}.`, style.columns, '  ') : []
   if (isDone) return `${gap}${[outcome, ...status, ...reminderLines].join('\n')}\n`
   if (advice.length === 0 && raw.advice.length > 0 && raw.verdict !== 'ok')
-    status.splice(-1, 1, 'The remaining stage failed, or changed nothing. Fix the cause.')
+    status.splice(-1, 1, 'The repair could not finish: a stage failed, or changed nothing. Fix the cause.')
   const namesRepair = advice.some(({ say }) => say.includes('`runbook repair '))
   const continuation =
     advice.some(hasCommand) || namesRepair ? [] : [`Then run \`${commands.repair}\` again.`]

@@ -73,7 +73,7 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ),
   )
   return [
-    gauge('status_timestamp_seconds', 'Unix time of this look at the cluster.', [
+    gauge('status_timestamp_seconds', 'Unix time of this status check.', [
       [{}, Math.floor(Date.parse(report.at) / 1000)],
     ]),
     gauge(
@@ -97,14 +97,14 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ),
     gauge(
       'data_lost',
-      '1 if the data is lost, 0 if it was seen.',
+      '1 if the data is lost, 0 if it is present.',
       data
         .filter(({ state }) => state === 'lost' || state === 'there')
         .map(({ name, state }) => [{ data: name }, state === 'lost']),
     ),
     gauge(
       'host_reachable',
-      '0 if the host could not be asked.',
+      '0 if the host is unreachable.',
       hosts.map(host => [{ host }, !Object.hasOwn(report.unreachable, host)]),
     ),
     gauge(
@@ -114,7 +114,7 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ),
     gauge(
       'backup_flaw',
-      '1 if the last backup is marked for a volume or service, is damaged, missing or incomplete, has failed, or has failed its trial restore.',
+      '1 if the last backup is marked for a volume or service, is damaged, missing or incomplete, has failed, or has failed its test restore.',
       backup && backup.is !== 'unknown'
         ? [
             'marked',
@@ -134,22 +134,22 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ),
     gauge(
       'backup_tried',
-      '1 if a trial has restored this data from some set, 0 if only checksums speak for it.',
+      '1 if this data has passed a test restore from some backup, 0 if only its checksums were verified.',
       backupTrials.map(({ data, passed }) => [{ data }, passed !== undefined]),
     ),
     gauge(
       'backup_trial_age_seconds',
-      'Time since the trial of the newest set that has passed one.',
+      'Time since the test restore of the newest backup that has passed a test restore.',
       backupTrials.flatMap(({ data, passed }): Sample[] => (passed ? [[{ data }, passed.ageSeconds]] : [])),
     ),
     gauge(
       'backup_trial_duration_seconds',
-      'Time that the restore took in that trial.',
+      'Duration of that test restore.',
       backupTrials.flatMap(({ data, passed }): Sample[] => (passed ? [[{ data }, passed.seconds]] : [])),
     ),
     gauge(
       'backup_restore_age_seconds',
-      'Time since a set was last restored whole, by a drill or for real.',
+      'Time since the last full restore of a backup, in a drill or in a real recovery.',
       report.lastRestore ? [[{}, report.lastRestore.ageSeconds]] : [],
     ),
     gauge(

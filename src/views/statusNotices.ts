@@ -14,7 +14,7 @@ export function listNotices({ run, freeze, isolation, drillFaults }: StatusRepor
   if (isolation) {
     const hosts = formatHostRanges(isolation.hosts)
     notices.push(
-      `Isolated as a copy: ${hosts}. To let containers out again, run \`${isolation.endedBy}\` there.`,
+      `Cut off from the network as a copy: ${hosts}. To end that, run \`${isolation.endedBy}\` there.`,
     )
   }
   if (drillFaults) {

@@ -129,7 +129,7 @@ export function describeEdit({ is, keys, upgrades = {} }: Edit): string {
   const list = joinFirstNames(names, MAX_NAMES_IN_VERDICT)
   return is === 'older checkout'
     ? `Your checkout is older than what is running (${list}). Run \`git pull\`.`
-    : `An edit is ${is}: ${list}.`
+    : `A playbook edit is ${is}: ${list}.`
 }
 
 function listWaitingChanges({ edit, lostReleases = [] }: StatusReport): readonly string[] {

@@ -312,7 +312,7 @@ function explainFailure(step: Step, failure: Failure, run: Run): readonly [strin
   if (step.kind === 'step.assert' && failure.why === 'exit') {
     const help = 'help: a plain resume would check the same values again'
     return [
-      `the condition does not hold on ${step.host}`,
+      `the condition is false on ${step.host}`,
       ...(wouldAssertFailAgain(step, run.cleanup?.repeat) ? [help] : []),
     ]
   }

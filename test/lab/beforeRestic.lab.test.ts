@@ -79,7 +79,7 @@ describe.skipIf(reason !== undefined)('a cluster that 0.4.0 has built', () => {
       await sleep(10_000)
       await expectNoRequestFails('repair', async () => {
         expect(await type('status', 18)).toContain('next: runbook repair')
-        expect(await type('repair --yes')).toContain('An edit is waiting')
+        expect(await type('repair --yes')).toContain('A playbook edit is waiting')
         expect(await type('status')).toContain('3 of 3 members')
       })
       expect(await readOnHost('lb1', '/etc/haproxy/haproxy.cfg')).toBe(before)

@@ -102,7 +102,7 @@ describe.skipIf(reason !== undefined)('a DTR that d4e1e101 has built', () => {
       /^runbook (recover|repair) (?!.*--dry-run)/.test(command)
     await loseReplicaBesideEdit(async () => {
       const [status] = await followAdvice(site, isRepair)
-      expect(status?.printed).toContain('An edit is waiting: loadBalancer.kind.')
+      expect(status?.printed).toContain('A playbook edit is waiting: loadBalancer.kind.')
     })
   })
 })

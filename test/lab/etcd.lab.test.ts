@@ -43,7 +43,7 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
     const words = [...verb.split(' '), ...(verb === 'resume' ? [] : [site.file]), ...flags]
     const first = await site.run(words)
     // A member may come up, or the leader change, after the plan. The refusal asks for the same command again.
-    const isOutdated = first.err.includes('changed between the plan and the lock')
+    const isOutdated = first.err.includes('changed after the plan was made')
     if (isOutdated) console.info(first.err)
     const { code, out, err } = isOutdated ? await site.run(words) : first
     console.info(`runbook ${[verb, ...flags].join(' ')}: exit ${String(code)}\n${out}${err}`)

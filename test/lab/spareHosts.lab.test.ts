@@ -210,7 +210,9 @@ describe.skipIf(reason !== undefined)('a shop with a public client', { timeout: 
     expect(await drill(12)).toMatch(/created these: container wiki, volume precious =/)
     await spare.must('docker volume rm precious && docker rm wiki')
     editFile(site, 'spare.yml', /$/, 'stacks: { shop: { client: null } }\n')
-    expect((await site.run(['status', 'spare.yml'])).out).toContain('Isolated as a copy: spare1')
+    expect((await site.run(['status', 'spare.yml'])).out).toContain(
+      'Cut off from the network as a copy: spare1',
+    )
     await drill(0)
     await expectNoTrace()
     expect(await spare.must("systemctl list-units --state=active --no-legend 'runbook-cut-off*'")).toBe('')

@@ -44,7 +44,7 @@ describe.skipIf(reason !== undefined)(
       const { code, out, err } = await site.run(['repair', example, '--yes', ...flags])
       console.info(`${out}\n${err}`)
       expect(code).toBe(0)
-      expect(err.includes('An edit is waiting')).toBe(isUpgradeWaiting)
+      expect(err.includes('A playbook edit is waiting')).toBe(isUpgradeWaiting)
       expect(await findLostImages(site.lab.host('w1'), pushed)).toEqual([])
       const listImages = (host: string, name: string) =>
         site.lab.host(host).must(`docker ps --filter name=${name} --format '{{.Image}}'`)

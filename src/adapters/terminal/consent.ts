@@ -13,7 +13,7 @@ import { renderChanges } from './changeLog.ts'
  */
 export function createNotAgreedError(): CommandError {
   const nothing = renderChanges() === '' ? 'nothing' : 'nothing more'
-  return new CommandError('unanswered', `not agreed to; ${nothing} was changed`)
+  return new CommandError('unanswered', `you did not confirm; ${nothing} was changed`)
 }
 
 export function countPendingSteps({ forecasts }: Pick<PlanReport, 'forecasts'>): number {

@@ -45,7 +45,7 @@ export const exitMeanings: { readonly [name in ExitName]: string } = {
     'A secret, an answer, an approval or a confirmation is missing, and runbook cannot prompt for it.',
   lost: '`status`: a cluster has lost its quorum.',
   atRisk:
-    '`backup create`, `repair`, `recover`, `restore`, `resume`, `rollback`: the work is done, and a new backup can be restored, but there is a risk for which `apply` would be refused. `apply`: the work is done, but a dropped SSH key or group had to stay. The message names the risk and its fix.',
+    '`backup create`, `repair`, `recover`, `restore`, `resume`, `rollback`: the work is done, and a new backup can be restored, but there is a risk for which `apply` would be refused. `apply`: the work is done, but an SSH key or group that the playbook removes had to be kept. The message names the risk and its fix.',
   usage:
     'The command line is invalid, `--yes` is required because there is no terminal, or Node.js is too old.',
   interrupted: 'Interrupted by Ctrl-C. `runbook resume` continues the run.',

@@ -46,22 +46,22 @@ function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPl
 export const storageLoss: Recipe = defineRecoveryRecipe({
   name: 'storage-loss',
   title: "The registry's storage is lost, unreachable or not writable",
-  when: 'Replicas answer that they do not reach their storage, or hosts that look into it are refused. All replicas are unhealthy at once: no replica is removed for it.',
+  when: 'The replicas report that they cannot reach their storage, or the hosts are denied access to it. All replicas are then unhealthy at once, and none is removed.',
   outline: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
-    'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
-    'replicas that do not become healthy by themselves are restarted, one after another, so that they mount anew',
-    'an image is pushed and pulled by digest through every replica (`runbook apply`, section of the check)',
-    'it is gone for good: name another in the playbook, and `runbook repair` restores the images there. Without a backup, copy them there and accept RB0858: this recipe then switches DTR',
-    'the server has another address under the same name: by hand, `reconfigure --nfs-storage-url "" --storage-migrated`, which lets go of the old one, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
-    'its content is gone: the images of a backup set (`runbook restore`); metadata without blobs gives pulls that fail',
+    'each host writes a test file to the storage, and reads the files of the other hosts. If that fails, the recovery stops and shows the error of each host',
+    'replicas that do not become healthy by themselves are restarted, one after another, so that they mount the storage again',
+    'an image is pushed and pulled by digest through every replica, by the checks of `runbook apply`',
+    'if the storage is gone for good, name another storage in the playbook, and `runbook repair` restores the images there. Without a backup, copy the images there and accept RB0858; this recovery then switches DTR',
+    'if the NFS server has a new address under the same name, run by hand `reconfigure --nfs-storage-url "" --storage-migrated` to release the old address, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
+    'if the storage is empty, `runbook restore` brings back the images of a backup; until then, DTR lists tags that cannot be pulled',
   ],
   source: 'docker/docs ee/dtr/admin/configure/external-storage/nfs.md, use-a-load-balancer.md',
   applies: ({ topology, facts, lost }) => {
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!asDtrTopology(remainingTopology)) {
       const reason = topology.registry
-        ? 'for the open-source registry that is registry-storage-loss'
+        ? 'for the open-source registry, use registry-storage-loss'
         : 'the playbook has no registry'
       return refuseRecovery('storage-loss', reason, ['dtr'])
     }

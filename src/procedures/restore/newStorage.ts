@@ -164,7 +164,7 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     ...stepDefaults,
     id: `storage.leave@${host}`,
     kind: 'storage.leave',
-    title: `Stop the registry on ${host}, and let go of its old storage`,
+    title: `Stop the registry on ${host}, and release its old storage`,
     section: 'Registry',
     host,
     needs: after,
@@ -209,17 +209,17 @@ function planRegistrySwitch({ topology, facts, after }: Context, source: Restore
 function checkNewStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { set } = source
   if (!isBackupOf(topology, set, 'name')) {
-    const message = `backup ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`
+    const message = `backup ${set.set} was made of the cluster ${set.cluster}, but the playbook is for ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
   }
   const hasMarkers = (findHostsWithStorageMarker(topology, facts) ?? []).length > 0
   if (canFill(topology, source) || hasMarkers) return checkFormerStorage(topology, facts, source)
   const code = topology.dtr ? 'RB0858' : 'RB1057'
-  const message = `backup ${set.set} cannot put images into ${nameStorage(topology.storage)}, and no marker there shows a copy of the old storage`
+  const message = `backup ${set.set} cannot restore images into ${nameStorage(topology.storage)}, and no test file there shows that it is a copy of the old storage`
   const origin = set.images?.kind === 'elsewhere' ? set.images.where : 'a replica or snapshot'
   const help =
     set.images?.kind === 'copy'
-      ? 'name a folder or an NFS export, and move the images on after the repair'
-      : `fill it from ${origin}, with the files .runbook-* at the top. If it has the images without them, accept ${code}`
+      ? 'name a folder or an NFS export as the storage, and move the images from there after the repair'
+      : `fill the storage from ${origin}, including the top-level files .runbook-*. If it has the images but not those files, accept ${code}`
   return [createFinding(code, ['storage'], message, help)]
 }

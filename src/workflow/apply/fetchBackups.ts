@@ -198,7 +198,7 @@ async function openRepository(
     const exit = code === exits.failed ? 'failed' : 'interrupted'
     throw new CommandError(
       exit,
-      'no host was made ready to read the restic repository',
+      'no host could be prepared to read the restic repository',
       'remove the cause, and repeat this command',
     )
   }

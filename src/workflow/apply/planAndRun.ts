@@ -74,7 +74,7 @@ export async function planAndRun(request: PlanRequest, args: RunArgs, io: Io, st
       return { code: exits.ok, steps: 0 }
     if (isStart && !args.nesting?.isBrief)
       io.err(
-        `the cluster ${playbook.topology.name} is stopped, or a part of it. This plan only starts that; a second plan will then make the remaining changes.\n`,
+        `the cluster ${playbook.topology.name} is fully or partly stopped. This plan only starts it; a second plan will then make the remaining changes.\n`,
       )
     outcome = await showAndRun(await buildPlanAndReport({ ...request, playbook, command }, hosts, args, io))
   } catch (error) {

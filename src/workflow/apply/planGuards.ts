@@ -150,7 +150,11 @@ function requirePlanHostsUnlocked(planned: PlannedRun): Promise<void> {
 function requireClusterSeen(report: PlanReport, file: string): void {
   if (!report.unseen) return
   const help = `nothing was changed\nnext: ${formatCommand({ verb: 'status', file })}`
-  throw new CommandError('unreachable', 'no plan is run for a cluster that could not be seen', help)
+  throw new CommandError(
+    'unreachable',
+    'the plan was not run, because the state of the cluster could not be read',
+    help,
+  )
 }
 
 const makesBackup = ({ report }: PlannedRun): boolean =>
@@ -186,7 +190,7 @@ function requireNoPlaceholders(report: PlanReport): void {
   throw new CommandError(
     'invalid',
     `the plan has tasks that were not translated from Ansible, first '${first.title}'; nothing was done`,
-    `write these steps anew (RB0965), or leave them out with --skip-tags ${PLACEHOLDER_TAG}`,
+    `rewrite these steps by hand (RB0965), or leave them out with --skip-tags ${PLACEHOLDER_TAG}`,
   )
 }
 

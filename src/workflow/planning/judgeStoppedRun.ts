@@ -100,7 +100,7 @@ async function readSignsForAdvice(
     ...ofHosts,
     blocked: explainNewDisk(run, listLeasesInSnapshot(observation.before)),
     givenUp: isAbandoned(run.at)
-      ? 'it still locks a host that did not answer when the others were freed'
+      ? 'it was abandoned, but still locks a host that was unreachable at that time'
       : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
     futile:
       findRepeatedEnding(run, journal, wasResumed)?.why ??
@@ -127,7 +127,7 @@ async function addSignsOfNewPlan(
   // A new plan for a rollback would repeat the run that it undoes.
   if (plan.steps.some(isUndo)) return abandonIfOutdated(', so the rollback cannot be finished')
   // Never advise replanning a reset: following advice must not start the removal of a cluster.
-  if (origin.by?.verb === 'reset') return abandonIfOutdated('; type the reset again if it is still wanted')
+  if (origin.by?.verb === 'reset') return abandonIfOutdated('; run the reset again if you still want it')
   const rest = getUnfinishedWork(run, replayJournal(run))
   // If the run used other `--set` values than this command does, the old and new plans would differ even though nothing is wrong
   // with the run. Do not compare the plans in that case.

@@ -86,8 +86,8 @@ function warnIfRestoreNeedsEdit(
 ): Finding | undefined {
   const added = listRestorable?.(playbook.topology).filter(data => !listRestorable(topology).includes(data))
   if (!added?.length) return undefined
-  const message = `this plan carries out the edit of ${baseline?.edit?.keys.join(', ') ?? 'the playbook'}, to bring back ${added.join(', ')}`
-  return createFinding('RB1284', [], message, 'if a part of that edit should wait, take that part back first')
+  const message = `this plan also applies your edit of ${baseline?.edit?.keys.join(', ') ?? 'the playbook'}, in order to restore ${added.join(', ')}`
+  return createFinding('RB1284', [], message, 'if a part of that edit should wait, revert that part first')
 }
 
 const requiringSecrets = ({ lacksSecrets: _mayDoWithoutSecrets, ...stack }: StackSpec): StackSpec => stack

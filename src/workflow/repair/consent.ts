@@ -104,7 +104,7 @@ export async function requireConsent(
   const restores = backupNames.map(name => describeRestore(`${name} (${describeAge(name)})`, report))
   if (restores.length > 0 && namedBackup !== undefined)
     restores.unshift(
-      `Backup ${namedBackup}, which --restore names, is not in any store, or has no sound copy of this data`,
+      `Backup ${namedBackup}, which --restore names, is not in any store, or has no intact copy of this data`,
     )
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
   if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))
@@ -125,7 +125,7 @@ export async function requireConsent(
     const otherwise = hosts.length > 0 ? `bring ${hosts.join(', ')} back, and repeat this command. Or, ` : ''
     const help = `${otherwise}to agree: ${formatCommand({ verb: 'repair', file, flags })}`
     if (answer.trim() !== topology.name)
-      throw new LossNotAgreed('unanswered', `${losses.join('. ')}. That was not confirmed`, help)
+      throw new LossNotAgreed('unanswered', `${losses.join('. ')}. You have not confirmed that`, help)
     consent.givenUp.push(...hosts)
     consent.backupNames.push(...backupNames)
   }

@@ -59,7 +59,10 @@ export function stopReturnedMachines(
     const commands = returned.map(
       ({ label, units }) => `on ${label}: systemctl disable --now ${units.join(' ')}`,
     )
-    throw new CommandError('refused', `it has no plan that could be approved. Run ${commands.join('; ')}`)
+    throw new CommandError(
+      'refused',
+      `this stage has no plan that could be approved. Run by hand ${commands.join('; ')}`,
+    )
   }
   return changeRecord(cluster, args, io, async update => {
     const failures: string[] = []
@@ -107,7 +110,7 @@ async function stopMachine(
     const unit = lookUpAnswer(query, facts)
     return unit === undefined || unit?.active || unit?.enabled
   })
-  if (left) return [`${left.name} is not seen to be stopped and disabled`, ...errors].join(': ')
+  if (left) return [`${left.name} may still be running or enabled`, ...errors].join(': ')
   if (units.length > 0) io.err(`${label}: stopped and disabled ${units.join(', ')}\n`)
   return undefined
 }

@@ -39,7 +39,7 @@ function requireRecipe(name: string): Recipe {
   const names = recipes.map(one => one.name)
   const closestMatch = findClosestMatch(name, names)
   const help = closestMatch === undefined ? `one of ${names.join(', ')}` : `did you mean ${closestMatch}?`
-  throw new CommandError('usage', `there is no recipe '${name}'`, help)
+  throw new CommandError('usage', `there is no recovery called '${name}'`, help)
 }
 
 /** Plans and runs the recovery procedure with this name. Procedures that just restore a backup are handled elsewhere. */

@@ -52,7 +52,8 @@ export function answerOpenQuestions(runtime: Runtime, run: StoredRun, flags: Ans
     takeGivenAnswer(step, question, schema) {
       const [before, now] = [open.get(step), runtime.redact.text(question)]
       if (!open.delete(step)) return undefined
-      if (now !== before) io.err(`warning: the question that you answered now reads: ${now}\n`)
+      if (now !== before)
+        io.err(`warning: the question has changed since you answered it, and is now: ${now}\n`)
       return Promise.resolve({ by: localUserName(), answer: parseAnswerFlags(flags, schema) })
     },
   }
@@ -67,7 +68,7 @@ function parseAnswerFlags({ answer, evidence = [] }: AnswerFlags, schema: Json):
   const expected = findExpectedEvidence(schema)
   if (expected === undefined) {
     if (evidence.length > 0)
-      refuse("--evidence goes with a 'manual' step, and the run waits at another question")
+      refuse("--evidence is only for a 'manual' step, but the run waits at another kind of question")
     return getProperty(schema, 'type') === 'boolean' ? true : (answer ?? 'yes')
   }
   const types = { ...expected, by: 'string' } as const

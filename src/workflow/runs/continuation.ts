@@ -125,7 +125,11 @@ export function requireEditableRun(run: StoredRun, io: Io): void {
   const resume = `runbook resume ${formatRunArgument(at, io.cwd)}`
   // The rollback of an apply also has the verb 'apply', but can be recognized by its missing `inputs`.
   if (getVerb(origin) !== 'apply' || origin.inputs === undefined)
-    throw new CommandError('usage', `--edited continues an \`apply\`, and run ${at.id} is none`, resume)
+    throw new CommandError(
+      'usage',
+      `--edited only continues an \`apply\`, and run ${at.id} was begun by another command`,
+      resume,
+    )
   const journal = replayJournal(run)
   if (hasOpenRescue(journal))
     throw new CommandError(

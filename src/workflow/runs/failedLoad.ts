@@ -37,8 +37,8 @@ export function adviseIfVolumeRestoreFailed(
   const listing = formatCommand({ verb: 'backup list', file })
   const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1
   return [
-    `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${olderRestore}\`.`,
-    ...(restOfRestore ? [`The other volumes need not wait: \`${restOfRestore}\`.`] : []),
+    `If the backup is the cause, choose another from \`${listing}\`, and run \`${olderRestore}\`.`,
+    ...(restOfRestore ? [`To restore the other volumes now, run \`${restOfRestore}\`.`] : []),
     `next: ${hasFailedAgain && !next.includes('--replan') ? restOfRestore || listing : next}`,
   ]
 }
@@ -57,8 +57,8 @@ export function adviseIfServiceLoadFailed(
   const listing = formatCommand({ verb: 'backup list', file })
   const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1
   return [
-    `Clients that were kept away from ${service} stay out until a restore of it has ended.`,
-    `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${restore}\`.`,
+    `If ${service} was closed to clients, it stays closed until a restore of it has finished.`,
+    `If the backup is the cause, choose another from \`${listing}\`, and run \`${restore}\`.`,
     `next: ${hasFailedAgain && !next.includes('--replan') ? listing : next}`,
   ]
 }

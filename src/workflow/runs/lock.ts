@@ -209,7 +209,7 @@ export async function unlockHosts(
   const { unreleasedHosts } = ended
   if (unreleasedHosts.length > 0)
     io.err(
-      `${unreleasedHosts.join(', ')} could not be told that this run is over; the lock there expires after ${STALE_SECONDS} s\n`,
+      `${unreleasedHosts.join(', ')} could not be unlocked; the lock there expires after ${STALE_SECONDS} s\n`,
     )
   return ended
 }
@@ -249,9 +249,9 @@ function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
   if (!isAbandoned)
     return `wait with --lock-timeout 10m; a lock that is not renewed for ${STALE_SECONDS} s is stale; for details: runbook lock status FILE`
   if (isIdOfExecCommand(runId))
-    return 'a `runbook exec` was killed while it had the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
+    return 'a `runbook exec` was killed while it had the lock: check that its command has ended on the host, then run: runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
-    return `that drill is unfinished. Run one of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`
+    return `that drill is unfinished. To continue it: runbook drill resume ${runId}. To end it: runbook drill stop FILE, then runbook lock break FILE --reason WHY`
   // The lock does not tell in which folder the run began, nor whether it can still be resumed. `status` finds out both.
   const fetch = `runbook resume --from-host ${host} FILE`
   const inFolder = `in the folder where it began, one of: runbook resume ${runId} | runbook rollback ${runId} | runbook abandon ${runId}`

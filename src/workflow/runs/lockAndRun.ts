@@ -27,8 +27,8 @@ const WORK_CHANGES: { readonly [how in WorkChange['how']]: string } = {
   undone: 'the plan showed this step as done, but it would run now',
   added: 'this step is needed now, and was not in the plan',
   dropped: 'this step is no longer part of the plan',
-  changed: 'this step would be done in another way',
-  reordered: 'this step would have to wait for another',
+  changed: 'this step has changed',
+  reordered: 'this step would now have to wait for another step',
 }
 
 interface LockAndRunOptions extends Partial<
@@ -103,8 +103,8 @@ function createStalePlanError(changes: readonly WorkChange[], before: Facts, cur
   const hosts = [...new Set(factChanges.map(({ host }) => host))]
   const ownFacts = factChanges.filter(({ question }) => question.startsWith('step.answer '))
   const lines = [
-    'the cluster was changed between the plan and the lock on its hosts',
-    ...(hosts.length === 0 ? [] : [`  hosts that answer differently: ${hosts.join(', ')}`]),
+    'the cluster changed after the plan was made, before its hosts were locked',
+    ...(hosts.length === 0 ? [] : [`  hosts that changed: ${hosts.join(', ')}`]),
     ...limitLines(ownFacts.map(describeChangedOutput)),
     ...limitLines(changes.map(({ how, step }) => `  ${WORK_CHANGES[how]}: ${step.title} (${step.id})`)),
   ]

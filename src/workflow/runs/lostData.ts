@@ -62,7 +62,7 @@ export async function explainLostData(
   const errors = observation.findings.filter(({ severity }) => severity === 'error')
   const isStorageMoved = errors.some(error => means(error, 'dataElsewhere') && error.path[0] === 'storage')
   if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
-    return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
+    return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. To let it check, restore the previous 'storage' setting`
   const { data, finding } = observation.losses?.[0] ?? {}
   if (data?.is !== 'lost' || data.part !== 'openRegistry' || finding?.severity !== 'error') return undefined
   return `${finding.code}: ${finding.message}`

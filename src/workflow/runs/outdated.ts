@@ -218,11 +218,11 @@ export function findRepeatedEnding(
     // The error asks the user to point `backup.spool` at a larger disk.
     // The old path is stored in the plan, so a resume would ignore that edit.
     if (failure?.why === 'exit' && failure.lastLines.at(-1)?.endsWith('backup.spool'))
-      return { why: `${step.id} would use the same spool again`, isPlanAtFault: true }
+      return { why: `${step.id} would use the same backup.spool folder again`, isPlanAtFault: true }
     if (failure?.why === 'exit' && isCommandOp(step.run[failure.op]))
-      return { why: `${step.id} starts its failed command only in a new run`, isPlanAtFault: true }
+      return { why: `${step.id} can repeat its failed command only in a new run`, isPlanAtFault: true }
     if (failure?.why === 'goal-not-met' && isApplyOrColdStart && isBuiltInWait(step))
-      return { why: `${step.id} has waited in vain`, isPlanAtFault: false }
+      return { why: `${step.id} timed out while waiting`, isPlanAtFault: false }
     // The swarm manager accepted its unlock key but has not rejoined, so unlocking it again will not help.
     // Only the other managers can tell why: for example, they may have removed it from the swarm.
     if (failure?.why === 'goal-not-met' && ['docker.unlock', 'docker.awake'].includes(step.kind))

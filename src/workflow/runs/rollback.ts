@@ -191,7 +191,7 @@ export async function undoRun(
       )
     },
   })
-  if (lost && code === exits.ok) refuseLostRecord(lost, `run ${old.id} is rolled back only in part`)
+  if (lost && code === exits.ok) refuseLostRecord(lost, `run ${old.id} is only partly rolled back`)
   const lacksHosts = code === exits.failed && silent.length > 0
   return { code: lacksHosts ? exits.unreachable : code, undone: plan.steps.length }
 }

@@ -59,7 +59,7 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   const playbook = await tryLoadPlaybookOfRun({ plan, origin }, io)
   if (!playbook && stopsVoter)
     io.err(
-      `warning: ${origin.named} does not load, so runbook cannot tell whether this rollback keeps every quorum\n  = help: it takes a member down; if another may be down, repair the playbook first\n`,
+      `warning: ${origin.named} is missing or invalid, so runbook cannot tell whether this rollback keeps every quorum\n  = help: the rollback stops a cluster member; if another member may be down, fix the playbook first\n`,
     )
   if (!playbook) return
   const quiet = { ...io, err: () => undefined }

@@ -230,7 +230,7 @@ async function explainRebuiltPeer(
   const facts = await readFactsOfRun(checks, connection)
   const futile = questions.find(({ check }) => facts.get(factKey(check)) === null)
   if (!futile) return undefined
-  return `${describeReinstalledHost(futile.check.host, run)}: step ${futile.step.id} would wait for it in vain`
+  return `${describeReinstalledHost(futile.check.host, run)}: step ${futile.step.id} would wait for that host and time out`
 }
 
 /**

@@ -423,7 +423,9 @@ async function maskPlanSecrets({ plan, runtime, io }: JournaledRun): Promise<Red
   )
   const unread = [...(failed ?? []), ...prompts]
   if (unread.length === 0) return runtime.redact
-  io.err(`${unread.join(', ')} cannot be read, and so not masked: what a dump or load prints is withheld\n`)
+  io.err(
+    `${unread.join(', ')} cannot be read, and so cannot be masked; the output of dumps and loads is hidden\n`,
+  )
   const steps = plan.steps.filter(step => step.mayPrint?.some(reference => unread.includes(reference)))
   return withOutputWithheld(runtime.redact, new Set(steps.map(({ id }) => id)))
 }

@@ -140,7 +140,7 @@ function createUnknownItemsError(run: StoredRun, { title }: Step, io: Io): Comma
   return new CommandError(
     'refused',
     sanitizeOutput(`the host's copy of run ${id} does not say which items of '${title}' have run`),
-    `nothing was changed. Resume the unedited playbook first, which starts no command twice\nnext: ${resume}`,
+    `nothing was changed. First resume with the unedited playbook; that repeats no command\nnext: ${resume}`,
   )
 }
 

@@ -38,7 +38,7 @@ export function resolveApplyInput(
   throw new CommandError(
     'usage',
     `the playbook of the saved plan, ${saved.playbook}, is not there`,
-    `runbook apply PLAYBOOK --plan ${args.file} says where it is`,
+    `name the playbook: runbook apply PLAYBOOK --plan ${args.file}`,
   )
 }
 

@@ -29,13 +29,13 @@ export function parseWaiver(flags: {
   if (check === undefined || reason.trim() === '')
     throw new CommandError(
       'usage',
-      '--waive and --reason go together',
+      '--waive and --reason must be given together',
       "--waive CHECK --reason 'what you saw'",
     )
   if (replan)
     throw new CommandError(
       'usage',
-      '--waive does not go with --replan, which begins a new run',
+      '--waive cannot be combined with --replan, which begins a new run',
       'remove one of them',
     )
   return { check, reason, by: localUserName() }

@@ -163,7 +163,7 @@ function adviseOnEditThatRepairNeeds(
   }
   const isOnNoHostYet = editState === 'waiting'
   const revertOrReview = 'Revert it and check again, or see what it changes'
-  const say = `no repair is possible without the edit. ${isOnNoHostYet ? revertOrReview : 'See what it changes'}`
+  const say = `the cluster cannot be repaired without applying the playbook edit. ${isOnNoHostYet ? revertOrReview : 'See what it changes'}`
   return { say, ...planCommand }
 }
 
@@ -218,7 +218,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   const isUndecided = hasUndecidedValues(context)
   if (repair?.verb === 'apply' && isUndecided)
     return {
-      say: 'see what differs, and choose between the released values and those of the playbook',
+      say: "see what differs, and choose between the deployed values and the playbook's values",
       ...offerCommands([{ verb: 'plan', file, flags: { without: diagnosis.silent } }]),
     }
   // A user-defined step may be pending because someone changed the host by hand, or because the playbook was edited.
@@ -286,7 +286,7 @@ function adviseOnFirstVolumeOfLostHosts(
 function adviseOnError({ code, message, help }: ReportedFinding, isAlreadyShownAsCause: boolean): Advice {
   const next = [formatCommand({ verb: 'explain', subject: code })]
   if (isAlreadyShownAsCause) return { say: help ?? `read what ${code} means`, next }
-  const task = `clear what blocks the repair: ${message}`
+  const task = `fix the error that blocks the repair: ${message}`
   return { say: help ? `${task}; ${help}` : task, next }
 }
 

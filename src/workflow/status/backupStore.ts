@@ -83,7 +83,7 @@ export async function checkStore(
       `the backup store was not checked, because ${why}`,
       `give \`status\` keys that can read the store, or accept ${STORE_UNSEEN}`,
     )
-  if (references.some(one => one.startsWith('prompt:'))) return lacksKeys('its key has to be typed')
+  if (references.some(one => one.startsWith('prompt:'))) return lacksKeys('its key must be typed at a prompt')
   try {
     const { folder } = playbook
     const secret = await fetchAndMaskSecrets(references, { env: io.env, folder })

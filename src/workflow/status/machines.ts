@@ -96,11 +96,11 @@ export function describeFormerMachines({ diagnosis: { successions = [], returned
   return [
     ...returned.map(({ label, units }) => ({
       host: label,
-      text: `given up, but back with ${units.join(', ')}`,
+      text: `was declared lost, but is back and runs ${units.join(', ')}`,
     })),
     ...successions
       .filter(({ isWorking }) => isWorking)
-      .map(({ label }) => ({ host: label, text: 'a working member that the playbook lacks' })),
+      .map(({ label }) => ({ host: label, text: 'a working member that is not in the playbook' })),
   ]
 }
 

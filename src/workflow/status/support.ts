@@ -92,15 +92,15 @@ function checkSupportEnd(
   if (days >= NOTE_DAYS) return []
   const when = days < 0 ? `ended on ${ends}` : `ends in ${days} days, on ${ends}`
   const limit =
-    override.ends === undefined && laterRelease ? ` at the latest, with that of ${laterRelease.line}` : ''
+    override.ends === undefined && laterRelease ? ` at the latest, like that of ${laterRelease.line}` : ''
   // When suggesting an upgrade, skip the versions whose support also ends soon.
   const day = new Date(nowMs + NOTE_DAYS * DAY_MS).toISOString().slice(0, 10)
   const next = listNewerReleaseLinesSupportedAfter(section, line, day, dates)
-  const fitting = section === 'docker' ? ', as far as your UCP goes with it (RB0401)' : ''
+  const fitting = section === 'docker' ? ', if your UCP version supports it (RB0401)' : ''
   const advice =
     next.length === 0
       ? 'runbook knows no later release line; docs/day-two.md lists the options'
-      : `upgrade to ${next.join(' or ')}${fitting}: write the version into ${section}.version, \`runbook plan FILE\` shows the way`
+      : `upgrade to ${next.join(' or ')}${fitting}: write the version into ${section}.version, and \`runbook plan FILE\` shows the steps`
   const message = `support of ${product} ${line} ${when}${limit}`
   const help = `${advice}. The end-of-support date comes from ${source}`
   const severity = days < WARNING_DAYS ? 'warning' : 'note'

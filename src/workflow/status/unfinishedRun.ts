@@ -160,12 +160,12 @@ async function judgeRunThatHoldsHosts(run: StoredRun, context: RunContext, io: I
     context.diagnosis.silent.includes(step.host),
   )
   if (state.is === 'waiting' && mayRunUnseen) return { state, mayBeClosed, isOldPlanUnwanted }
-  if (isOldPlanUnwanted) return giveUp('a repair plans anew, for the cluster as it is now')
+  if (isOldPlanUnwanted) return giveUp('a repair makes a new plan for the current state of the cluster')
   if (verb !== 'apply' || !wouldCarryEditIntoDamage(run, state, context)) return { state, mayBeClosed }
   if (await canRepairWithoutEdit(state, context))
     return giveUp('the cluster is repaired first, and the edit waits for the next apply')
   if (state.is === 'waiting' || !context.diagnosis.edit) return { state, mayBeClosed }
-  const why = `${state.why}. This carries out the edit, since no repair is possible without it`
+  const why = `${state.why}. This applies the playbook edit, which the repair needs`
   return { state: { ...state, why }, mayBeClosed }
 }
 
@@ -227,7 +227,7 @@ export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Pr
 const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
   running: 'wait for the run',
   resumable: 'resume the run',
-  finished: 'let the run release its hosts',
+  finished: 'resume the run to unlock its hosts',
   resumedElsewhere: 'resume the run from its newer copy',
   outdated: 'finish the run with a new plan',
   replaced: 'abandon the run',
@@ -235,7 +235,7 @@ const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
   waiting: 'bring the hosts back',
   drill: 'finish the run',
   withoutCopy: "find the run's journal",
-  unknown: 'make the run readable',
+  unknown: 'fix the error that keeps the run from being read',
 }
 
 /** Describes the manual ways to end a run, besides or instead of the advised command. */
@@ -244,7 +244,7 @@ function describeManualWaysToEndRun(state: RunState, address: RunAddress): strin
   const abandon = giveUp && `\`${formatCommand(giveUp)}\``
   const lockBreak = formatCommand({ verb: 'lock break', file: address.file, flags: { reason: 'WHY' } })
   if (state.is === 'withoutCopy' || (state.is === 'drill' && !state.hasJournal))
-    return ` Its journal is not here. If it is nowhere else, check with ps that no host still runs its commands, then \`${lockBreak}\`.`
+    return ` The run's journal is not on this machine. If no other machine has it, check with ps that no host still runs its commands, then \`${lockBreak}\`.`
   if (state.is === 'waiting')
     return ` Resume it when all its hosts are back. If one is gone for good, abandon the run with ${abandon}.`
   return state.is === 'resumable' ? ` Resume it, or abandon it with ${abandon}.` : ''

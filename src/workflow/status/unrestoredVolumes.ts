@@ -47,7 +47,7 @@ export async function adviseOnUnrestoredVolumes(
       file,
       flags: { backup: source.name, volume: volume.name },
     })
-    return `inspect ${part}: this swarm has not restored it, and the store has it from an earlier one. \`${restore}\` brings that data back. To do without it, accept ${DATA_LOST} for one backup`
+    return `inspect ${part}: it was not restored into this swarm, and the backup store has it from an earlier swarm. \`${restore}\` brings that data back. To do without it, accept ${DATA_LOST} for one backup`
   }
   return undefined
 }

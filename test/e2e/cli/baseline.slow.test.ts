@@ -195,7 +195,7 @@ it('keeps the release of an edited stack while it sets a worker up again', async
   site.reinstall(['w1'])
   await site.must('repair')
   expect((await site.run('status')).text).toMatch(
-    /stack: ok An edit is waiting: stacks.shop.* web 1\.27-alpine/,
+    /stack: ok A playbook edit is waiting: stacks.shop.* web 1\.27-alpine/,
   )
 })
 

@@ -92,7 +92,7 @@ it('calls a waiting run failed neither in JSON, nor in its log, a pull request o
 
   const run = loadRun(join(site.folder, '.runbook/runs'), undefined)
   const log = readFileSync(join(run.at.folder, 'output.log'), 'utf8')
-  expect(log).toMatch(/nobody has answered: Write a\?\n.*run ended: waiting\n$/)
+  expect(log).toMatch(/this question was not answered: Write a\?\n.*run ended: waiting\n$/)
   const job = { result: code, run, isContinued: false, seconds: 1, verdict: undefined }
   expect(describeJobEnding(job, 'slots.yml', 'c0ffee')).toMatchObject({
     headline: 'waiting for an answer after 0 changes',

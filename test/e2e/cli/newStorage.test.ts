@@ -73,7 +73,7 @@ describe('the successor of a lost storage', () => {
     const site = await openBackedUp('registry-ha')
     editPlaybook(site, '100.40', '100.41')
     stopService(site.simulation, 'r1', 'docker-registry')
-    expect((await succeed(site, formatRepair(site))).text).toContain('An edit is waiting: storage')
+    expect((await succeed(site, formatRepair(site))).text).toContain('A playbook edit is waiting: storage')
   })
 })
 

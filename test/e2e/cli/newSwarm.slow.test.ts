@@ -100,7 +100,7 @@ it("a lost shop comes back on fewer hosts with other names, with the set's relea
   editPlaybook(site, /, w21(: [\d.]+)?/g, '')
   editFile(site, 'shop.yml', 'postgres:16', 'postgres:17')
   const { text } = await repair(site)
-  expect(text).toMatch(/RB0590.*Earlier releases.*are not restored.*point DNS.*An edit is waiting/)
+  expect(text).toMatch(/RB0590.*Earlier releases.*are not restored.*point DNS.*A playbook edit is waiting/)
   expect(rowsOf(site)).toEqual(['tea'])
   const { stdout } = await site.type('runbook plan site.yml')
   expect(stdout).toMatch(/postgres:16.*postgres:17/)
@@ -192,7 +192,9 @@ it('a machine of the lost site that returns is named, and stopped', async () => 
   await replaceHosts(site, ['m1', 'w1', 'w2'])
   await repair(site)
   Object.assign(site.simulation.hosts['w1'] ?? {}, { up: true })
-  expect((await site.type('runbook status site.yml')).text).toContain('w1: given up, but back with docker')
+  expect((await site.type('runbook status site.yml')).text).toContain(
+    'w1: was declared lost, but is back and runs docker',
+  )
   expect((await repair(site)).text).toContain('w1: stopped and disabled docker')
 })
 

@@ -59,7 +59,7 @@ it('repairs a balancer as it was applied, and leaves the edit waiting', async ()
   site.edit('registry', { port: 5001 })
   site.reinstall(['lb2'])
   const status = await site.type(`runbook status ${FILE}`)
-  expect(status.text).toContain('An edit is waiting: registry.port.')
+  expect(status.text).toContain('A playbook edit is waiting: registry.port.')
   expect(status.next).toEqual([`runbook repair ${FILE}`])
 
   const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
@@ -69,7 +69,7 @@ it('repairs a balancer as it was applied, and leaves the edit waiting', async ()
   expect(site.readRecord('lb2')).toEqual(site.readRecord('r1'))
 
   const after = await site.type(`runbook status ${FILE}`)
-  expect(after.text).toContain('registry-ha: ok An edit is waiting: registry.port.')
+  expect(after.text).toContain('registry-ha: ok A playbook edit is waiting: registry.port.')
   expect(after.next.join()).not.toContain('apply')
   await site.type(`runbook apply ${FILE} --yes`)
   expect(site.readRecord('r1').applied?.sections.registry?.['port']).toBe(5001)
@@ -130,7 +130,9 @@ it('does not follow an older copy', async () => {
   await site.type(`runbook apply ${FILE} --yes`)
   site.putRecord('r3', oldCopy)
   site.edit('registry', { port: 5001 })
-  expect((await site.type(`runbook status ${FILE}`)).text).toContain('An edit is waiting: registry.port.')
+  expect((await site.type(`runbook status ${FILE}`)).text).toContain(
+    'A playbook edit is waiting: registry.port.',
+  )
 })
 
 it('names the certificates, and not the port, while an edit that turns TLS off waits', async () => {

@@ -61,7 +61,7 @@ it('gives up hosts only if they are named, and takes them back later, without th
 
   for (const host of ['d2', 'd3']) powerOn(site.simulation, host)
   const rejoined = await site.type('runbook repair dtr-ha.yml --yes', NO)
-  expect(rejoined.text).toContain('An edit is waiting: dtr.version')
+  expect(rejoined.text).toContain('A playbook edit is waiting: dtr.version')
   expect([rejoined.code, countReplicas()], rejoined.text).toEqual([0, 3])
   expect(getSimulatedDtr(site.simulation)?.version).toBe('2.7.6')
 })
@@ -167,7 +167,7 @@ it('retires no healthy member that the playbook lists as absent', async () => {
   editPlaybook(site, 'storage:', `absent: { replicas: ['${ids.at(-1) ?? ''}'] }\nstorage:`)
   site.reinstall(['w1'])
   const { text } = await site.type('runbook repair dtr-ha.yml --yes --commands')
-  expect(text).toMatch(/Join as a worker \[w1\].*An edit is waiting: absent/)
+  expect(text).toMatch(/Join as a worker \[w1\].*A playbook edit is waiting: absent/)
   expect(Object.keys(getSimulatedDtr(site.simulation)?.members ?? {})).toEqual(ids)
 })
 

@@ -53,7 +53,7 @@ it.each([
   editPlaybook(site, /^storage:\n( {2}.*\n)+/m, `storage: ${storage}\n`)
   site.reinstall(['r2'])
   const { code, text } = await site.type('runbook repair registry-ha.yml --yes --commands')
-  expect(text).toMatch(/Mount 198.51.100.40:\/export\/registry \[r2\].*An edit is waiting: storage/)
+  expect(text).toMatch(/Mount 198.51.100.40:\/export\/registry \[r2\].*A playbook edit is waiting: storage/)
   expect(code, text).toBe(0)
 })
 

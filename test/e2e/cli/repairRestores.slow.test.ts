@@ -67,11 +67,11 @@ it('brings back a release from after the backup, if the playbook has it', async 
 
 it.each([
   ['an old checkout', '1.27-alpine', 'A restore rolled back a release: nginx:1.28-alpine'],
-  ['a waiting edit', '1.29-alpine', 'An edit is waiting: stacks.shop'],
+  ['a waiting edit', '1.29-alpine', 'A playbook edit is waiting: stacks.shop'],
 ])('names the release that a restore loses with %s', async (_, tag, notice) => {
   const site = await loseManagerAfterRelease(tag)
   expect((await site.type('runbook repair stack.yml --yes', null)).text).toMatch(
-    /A release is lost: the image of shop_web changes from nginx:1.28-alpine to nginx:1.27-alpine\. That was not confirmed/,
+    /A release is lost: the image of shop_web changes from nginx:1.28-alpine to nginx:1.27-alpine\. You have not confirmed that/,
   )
   const { code, text } = await site.type('runbook repair stack.yml')
   expect([code, getWebImage(site)], text).toEqual([0, 'nginx:1.27-alpine'])
@@ -91,7 +91,7 @@ it.each([[[]], [['r2']]])('gives serving members no waiting user in a restore; w
   site.reinstall(wiped)
   const { code, text } = await site.type('runbook repair registry-ha.yml')
   expect(readUsers(), text).toEqual(before)
-  expect(text).toMatch(/a repaired host gets registry.users .*An edit is waiting: registry.users/)
+  expect(text).toMatch(/a repaired host gets registry.users .*A playbook edit is waiting: registry.users/)
   expect(code, text).toBe(0)
 })
 
@@ -99,9 +99,9 @@ it('restores UCP while an edit of the storage waits', async () => {
   const site = await openBackedUp('dtr-ha', NO_IMAGES)
   edit(site, '198.51.100.40', '198.51.100.41')
   for (const host of ['m1', 'm2', 'm3']) replaceDisk(site.simulation, host)
-  expect((await site.type('runbook status dtr-ha.yml')).text).toContain('An edit is waiting: storage')
+  expect((await site.type('runbook status dtr-ha.yml')).text).toContain('A playbook edit is waiting: storage')
   const { code, text } = await site.type('runbook repair dtr-ha.yml')
-  expect(text).toMatch(/The repair is done.*An edit is waiting: storage/)
+  expect(text).toMatch(/The repair is done.*A playbook edit is waiting: storage/)
   expect(code, text).toBe(0)
 })
 

@@ -26,7 +26,7 @@ it('two managers get successors while a replica is stopped and an upgrade waits'
   editPlaybook(site, '2.7.6', '2.7.8')
   const { text } = await succeed(site, 'runbook repair dtr-ha.yml --yes --give-up m2,m3')
   expect(text).not.toContain('failed')
-  expect(text).toMatch(/dtr-ha: ok An edit is waiting: dtr.version \(upgrade to 2.7.8\)\./)
+  expect(text).toMatch(/dtr-ha: ok A playbook edit is waiting: dtr.version \(upgrade to 2.7.8\)\./)
 })
 
 it('a volume comes back on the successor, and the old node is stopped with its data when it returns', async () => {
@@ -60,7 +60,7 @@ it("an old balancer is stopped even after an apply, and another cluster's machin
   const { code, text } = await site.type('runbook status registry-ha.yml')
   expect([code, text]).toEqual([
     18,
-    expect.stringContaining('lb1: given up, but back with keepalived, haproxy'),
+    expect.stringContaining('lb1: was declared lost, but is back and runs keepalived, haproxy'),
   ])
   await succeed(site, 'runbook repair registry-ha.yml --yes')
   expect(readUnit(site, 'lb1', 'keepalived')).toEqual(OFF)

@@ -26,7 +26,7 @@ it('goes on after the rescue, which only the failed host runs', async () => {
     ['mended', 'closed', 'later'],
     ['rest', 'closed', 'later'],
   ])
-  expect(text).toMatch(/mend: done, .*1 rescued.* rescued: Try on h1 failed: the condition does not hold/)
+  expect(text).toMatch(/mend: done, .*1 rescued.* rescued: Try on h1 failed: the condition is false/)
   expect((await site.type('runbook report')).text).toContain('| Try on h1 | h1 | failed, and rescued')
 })
 

@@ -150,7 +150,7 @@ describe('a whole copy', () => {
     const { code, text } = await site.type(FILL)
     expect([code, text]).toEqual([exits.refused, expect.stringContaining('RB0940')])
     expect((await succeed(site, 'runbook status spare.yml')).text).toMatch(
-      /site-spare: ok Isolated as a copy: spare1\..*cut-off.sh off/,
+      /site-spare: ok Cut off from the network as a copy: spare1\..*cut-off.sh off/,
     )
     expect((await succeed(site, 'runbook status site.yml')).text).not.toContain('Isolated')
     await succeed(site, `${FILL} --volume orders`)

@@ -96,7 +96,7 @@ it("a released value stays until the playbook's own value changes, also after a 
   await apply()
   expect(listImages()).toBe('api:3 web:2')
   edit('pipe.yml', "web: '1'", "web: '4'")
-  expect((await type('status pipe.yml')).text).toContain('An edit is waiting: stacks.shop.')
+  expect((await type('status pipe.yml')).text).toContain('A playbook edit is waiting: stacks.shop.')
   await apply()
   expect(listImages()).toBe('api:3 web:4')
   edit('pipe.yml', "web: '4'", "web: '1'")
@@ -246,7 +246,7 @@ it("status does not advise taking back a pipeline's tag, whatever else differs",
   const edited = await type('status pipe.yml')
   expect([edited.next, edited.text]).toEqual([
     [],
-    expect.stringContaining('An edit is waiting: stacks.blog.'),
+    expect.stringContaining('A playbook edit is waiting: stacks.blog.'),
   ])
   await type('apply pipe.yml --yes --only shop_web --set web=bad')
   expect((await type('status pipe.yml')).next).toEqual([expect.stringMatching(/^runbook rollback /)])

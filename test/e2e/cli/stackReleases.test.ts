@@ -191,7 +191,7 @@ it("a rollback of a playbook's custom step stops where a record is gone, and doe
   )
   const { code, text } = await site.type('runbook rollback --yes')
   expect(code, text).toBe(exits.refused)
-  expect(text).toContain('is rolled back only in part')
+  expect(text).toContain('is only partly rolled back')
   const files = site.simulation.hosts['m1']?.files ?? {}
   expect([files['/etc/a']?.content, files['/etc/b']]).toEqual(['one\n', undefined])
 })

@@ -64,7 +64,7 @@ it('mentions DNS for a lost balancer, and neither data nor swarm nodes', async (
 })
 
 it.each([
-  [{ lb1: 'lb2' }, 'This declares lb1 lost for good. That was not confirmed'],
+  [{ lb1: 'lb2' }, 'This declares lb1 lost for good. You have not confirmed that'],
   [{ lb1: 'lb2', w1: 'w3' }, 'lost for good: any data that is only on w1 is lost'],
 ])('does not warn that a balancer has data, if %j are replaced', async (replacements, warning) => {
   const site = await installForTest('dtr-ha')

@@ -14,7 +14,7 @@ it('lets an upgrade wait while a manager is away', async () => {
   powerOff(site.simulation, 'm3')
   await site.type('runbook recover ucp-manager-loss dtr-ha.yml --give-up m3 --yes')
   const { text, next } = await site.type('runbook status dtr-ha.yml')
-  expect(text).toContain('An edit is waiting: dtr.version (upgrade to 2.7.7).')
+  expect(text).toContain('A playbook edit is waiting: dtr.version (upgrade to 2.7.7).')
   expect(next.filter(line => line.includes('apply'))).toEqual([])
 })
 
@@ -23,7 +23,7 @@ it('sets a wiped worker up again without the release of an edited stack', async 
   site.reinstall(['w1'])
   site.simulation.clockMs += 60_000
   const { text, next } = await site.type('runbook status stack.yml')
-  expect(text).toContain('An edit is waiting: stacks.shop.')
+  expect(text).toContain('A playbook edit is waiting: stacks.shop.')
   expect(next).toEqual(['runbook repair stack.yml'])
   const recovery = await site.type('runbook recover worker-loss stack.yml --yes')
   expect(recovery.code, recovery.text).toBe(0)

@@ -113,7 +113,8 @@ export async function struck(given: Given, kind: FaultKind, records: number): Pr
   if (first.child.exitCode !== 0) await reachable(host)
   for (let tries = 0; codes.at(-1) !== 0 && tries < MOST_RESUMES; tries++) {
     // In doubt once: the host may know, so it is asked. In doubt again: a person looks.
-    const [, step] = /--assume (\S+)=done/.exec(output.slice(output.lastIndexOf('Look at the host'))) ?? []
+    const [, step] =
+      /--assume (\S+)=done/.exec(output.slice(output.lastIndexOf('If a resume cannot tell'))) ?? []
     const inDoubt = codes.at(-1) === 17 && codes.at(-2) === 17 && step !== undefined
     if (inDoubt) asked += 1
     const answer = inDoubt ? ['--assume', `${step}=${(await story.wasDone(step)) ? 'done' : 'not-done'}`] : []

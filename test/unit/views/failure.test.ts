@@ -40,7 +40,7 @@ describe('failures', () => {
       seen: { description: 'x'.repeat(500), ...servers('down') },
     }
     expect(describeFailure(failure)).toBe(
-      'every command succeeded, yet after 1m 30s a@h differs: servers.dtr.d2 "down", expected "up"',
+      'every command succeeded, but after 1m 30s the check a@h still fails: servers.dtr.d2 "down", expected "up"',
     )
   })
 })

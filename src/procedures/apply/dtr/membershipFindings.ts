@@ -65,7 +65,7 @@ function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Findi
       ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
       : SEE_STATUS
   if (stoppedHosts.length > 0) {
-    const message = `the registry has lost its quorum; ${stoppedHosts.join(', ')} can be started, which apply tries first`
+    const message = `the registry has lost its quorum; ${stoppedHosts.join(', ')} can be started, and apply tries that first`
     return [createFinding('RB0884', path, message, help)]
   }
   const message =
@@ -84,13 +84,13 @@ function checkUnknownMembers(observed: ObservedDtr): readonly Finding[] {
   const listAgain = `list ${unlistedReplicas.map(({ host }) => host).join(', ')} under dtr.replicas in the playbook`
   const findings: Finding[] = []
   if (!hasListedReplica && unlisted.length > 0) {
-    const message = `a registry is there already (${unlisted.join(', ')}) and none of the playbook's replicas belongs to it`
-    const help = `if that registry is this playbook's, ${listAgain}, with these ids, until the new replicas have joined. If you changed \`name:\`, restore it: replica ids are derived from the name`
+    const message = `DTR is already installed (${unlisted.join(', ')}), but none of the playbook's replicas belongs to it`
+    const help = `if that DTR belongs to this playbook, ${listAgain}, with these ids, until the new replicas have joined. If you changed \`name:\`, restore it: replica ids are derived from the name`
     findings.push(createFinding('RB0888', path, message, help))
   }
   if (database === 'listed') return findings
   if (hasListedReplica && unlisted.length > 0) {
-    const message = `the registry does not say who its members are, and ${unlisted.join(', ')} may be among them`
+    const message = `DTR does not report its replicas, and ${unlisted.join(', ')} may be among them`
     const help = installed.some(({ containers, running, half }) => containers > 0 && !running && !half)
       ? '`runbook apply FILE` first starts every replica that is stopped, then plans again'
       : `${listAgain} until the registry works again, or leave out a host whose replica is obsolete with --without`
@@ -101,7 +101,7 @@ function checkUnknownMembers(observed: ObservedDtr): readonly Finding[] {
   const mayExist =
     installed.length > 0 || stoppedEngineHosts.some(host => mayHaveReplicaOnStoppedEngine(facts, host))
   if (allowsRemovingMembers(topology) && stoppedEngineHosts.length > 0 && mayExist) {
-    const message = `the registry does not say who its members are, and any of them may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
+    const message = `DTR does not report its replicas, and some may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
     const help = '`runbook apply FILE` first starts the engines, then plans again'
     findings.push(createFinding('RB0893', path, message, help))
   }
@@ -151,15 +151,15 @@ function checkDatabaseMatchesHosts({ dtr, changes, facts }: ObservedDtr): readon
   return dtr.replicas.flatMap((replica, index) => {
     const { id, host } = replica
     if (diagnosis.vanishedIds.includes(id)) {
-      const message = `the registry lists replica ${id} as a member, but ${host} has no part of it (a ghost)`
-      const help = 'apply removes the id through a healthy replica, then joins it again'
+      const message = `DTR still lists a dead replica on ${host} (${id}), whose containers and volumes are gone`
+      const help = 'apply removes the dead replica from the list, then adds a new replica'
       return [createFinding('RB0856', [...path, index], message, help, host)]
     }
     if (!membership.leftovers.some(leftover => leftover.id === id && leftover.host === host)) return []
     if (hasId(leftoversToDestroy, id) || wasInstallOrJoinInterrupted(replica, facts)) return []
-    const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
+    const message = `${host} has a replica (${id}) that DTR does not list`
     const help = ALLOWED_OPERATIONS[diagnosis.verdict].includes('destroy')
-      ? 'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
+      ? 'its data is no longer in use. To delete that replica and add a new one, run `runbook recover site-rejoin FILE`, or apply with --prune'
       : 'leave that replica as it is until most of the others are healthy. `runbook repair FILE` then replaces it'
     return [createFinding('RB0857', [...path, index], message, help, host)]
   })

@@ -13,7 +13,7 @@ const fill = (volume: string, service: string) => ({
 })
 
 it.each([
-  ['web', 1, /NAME --volume b --to new`.*wait: .*monday --volume c --to new`.*next: runbook resume 1$/],
+  ['web', 1, /NAME --volume b --to new`.*now, run .*monday --volume c --to new`.*next: runbook resume 1$/],
   ['web', 2, /next: runbook restore .*monday --volume c --to new$/],
   ['db', 2, /NAME --volume b,c --to new`\. next: runbook backup list site.yml$/],
   ['db and web', 1, /NAME --volume b,c,d --to new`\. next: runbook resume 1$/],
@@ -40,7 +40,7 @@ it.each([
   const steps = new Map([['service.load@db1:galera', { state: 'failed', attempt, failure: { why: 'exit' } }]])
   const report = { run: { steps }, next: 'runbook resume 1' } as unknown as RunReport
   expect(adviseIfServiceLoadFailed({ plan, origin } as unknown as StoredRun, report)).toEqual([
-    'Clients that were kept away from galera stay out until a restore of it has ended.',
+    'If galera was closed to clients, it stays closed until a restore of it has finished.',
     expect.stringContaining('run `runbook restore site.yml --backup NAME --service galera`'),
     `next: ${next}`,
   ])

@@ -21,6 +21,6 @@ it('warns that the quorums were not checked if the playbook no longer loads', as
   const { io } = captureIo(tmpdir(), { err: text => void errors.push(text) })
   await guardRollback(plan, new Map(), origin, io)
   expect(errors.join('')).toMatch(
-    /^warning: site\.yml does not load, so runbook cannot tell whether .* quorum/,
+    /^warning: site\.yml is missing or invalid, so runbook cannot tell whether .* quorum/,
   )
 })

@@ -129,7 +129,7 @@ it('where another run came and went, they are, and a plan that does not fit any 
   })
   expect(end.code).toBe(13)
   expect(end.output).toMatch(
-    /the cluster was changed between the plan and the lock on its hosts\n {2}hosts that answer differently: h1\n {2}this step is needed now, and was not in the plan: Two \(\S+\)\n?$/,
+    /the cluster changed after the plan was made, before its hosts were locked\n {2}hosts that changed: h1\n {2}this step is needed now, and was not in the plan: Two \(\S+\)\n?$/,
   )
 })
 

@@ -41,6 +41,6 @@ it('goes on if the cluster has got better between plan and lock, and stops in wo
   atLock = crash
   const worse = await applyWithStep('two')
   expect(worse.code).toBe(13)
-  expect(worse.text).toMatch(/hosts that answer differently: .*d2.* this step .*replica/)
+  expect(worse.text).toMatch(/hosts that changed: .*d2.* this step .*replica/)
   expect(worse.text).not.toContain('{')
 })

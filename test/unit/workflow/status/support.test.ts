@@ -42,7 +42,7 @@ describe('supportOf', () => {
   it('names the later lines that do not end soon themselves, and who says so', () => {
     const [finding] = on('2026-12-20', runs('DTR', '2.7.6')).findings
     expect(finding?.help).toBe(
-      'upgrade to 2.10: write the version into dtr.version, `runbook plan FILE` shows the way. The end-of-support date comes from https://docs.mirantis.com/docker-enterprise',
+      'upgrade to 2.10: write the version into dtr.version, and `runbook plan FILE` shows the steps. The end-of-support date comes from https://docs.mirantis.com/docker-enterprise',
     )
   })
 
@@ -54,7 +54,7 @@ describe('supportOf', () => {
       '3.9: no date published',
     ])
     expect(findings.map(one => one.message)).toEqual([
-      'support of UCP 3.0 ended on 2020-11-06 at the latest, with that of 3.1',
+      'support of UCP 3.0 ended on 2020-11-06 at the latest, like that of 3.1',
       'support of UCP 3.2 ended on 2021-07-21',
     ])
     expect(rows.filter(row => row.endsAt !== undefined)).toHaveLength(1)
