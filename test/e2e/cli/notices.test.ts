@@ -157,7 +157,7 @@ it('announces a repair with its verdict and what to do next, unless it had no wo
   expect(await type('repair runbook.yml --yes')).toBe(0)
   expect(notices.map(({ event }) => event)).toEqual(['failed', 'done'])
   expect(notices[0]?.body).toMatch(
-    /failed: Start Docker[^]*Engine is stopped[^]*`runbook repair runbook.yml`/,
+    /failed: Start and enable Docker[^]*Engine is stopped[^]*`runbook repair runbook.yml`/,
   )
 })
 

@@ -133,7 +133,7 @@ describe('the open registry, with its backup sets in a bucket', () => {
     setSimulatedStore(site.simulation, EXPORT, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     const { code, text } = await site.type('runbook plan registry-ha.yml')
     setSimulatedStore(site.simulation, EXPORT, { files: before })
-    expect(text).toMatch(/RB1122.*storage was wiped.*`runbook status registry-ha.yml` says/)
+    expect(text).toMatch(/RB1122.*storage was wiped.*`runbook status registry-ha.yml` shows/)
     expect(code).toBe(0)
   })
 
