@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
-import { editPlaybook, installForTest, rewritePlaybook, succeed } from './operated.ts'
+import { editPlaybook, installForTest, type Operated, rewritePlaybook, succeed } from './operated.ts'
 import { request } from './otherMachines.ts'
+import { interceptCommands } from './wrapSessions.ts'
+import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 
 const APPLY = 'runbook apply dtr-ha.yml --yes'
@@ -46,4 +48,18 @@ it('switches the storage of a registry without images, and needs no backup for t
   editPlaybook(site, /^dtr:/m, 'dtr:\n  moveImages: true')
   await succeed(site, APPLY)
   expect(JSON.stringify(getSimulatedDtr(site.simulation)?.storage)).toContain('/export/new')
+})
+
+it('offers one command after a host is lost during a run, and status agrees', async () => {
+  const losesHost = interceptCommands(({ argv }) => {
+    if (argv.join(' ').includes('pull')) powerOff(site.simulation, 'd2')
+    return undefined
+  })
+  const site: Operated = await installForTest('dtr-ha', '', losesHost)
+  site.reinstall(['d2'])
+  const { code, text, next } = await site.type(APPLY)
+  expect([code, count(text, 'runbook resume'), next.length], text).toEqual([17, 1, 1])
+  expect((await site.type('runbook status dtr-ha.yml')).text).toContain(
+    `Bring d2 back (power, network), then run \`${next[0]}\`. Only if d2 is gone for good, close`,
+  )
 })
