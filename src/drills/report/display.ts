@@ -1,10 +1,9 @@
-import { stripVTControlCharacters } from 'node:util'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Drill } from '../../plan/drill.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { asciiGlyphs, type ProgressRow, renderProgressFrame, unicodeGlyphs } from '../../views/frame.ts'
-import { wrapText } from '../../views/layout.ts'
+import { wrapMessage } from '../../views/layout.ts'
 import { createScreen } from '../../views/screen.ts'
 import { formatQuorumMemberCounts, type GroupCounts } from '../engine/watch.ts'
 import { createDrillLogger } from './lines.ts'
@@ -25,12 +24,7 @@ const MAX_FRAME_ROWS = 14
  */
 export function wrapForTerminal(text: string, { terminal }: Pick<Io, 'terminal'>): string {
   const width = terminal?.stream.columns ?? 0
-  if (width === 0) return text
-  return text.replaceAll(/.+/g, line => {
-    if (stripVTControlCharacters(line).length <= width) return line
-    const margin = /^[\d:]* */.exec(line)?.[0] ?? ''
-    return wrapText(line, width, ' '.repeat(margin.length + 2)).join('\n')
-  })
+  return width === 0 ? text : wrapMessage(text, width)
 }
 
 /** Logs a drill's events. On a terminal, a frame below the log shows the phases, the running steps and what clients see. */
