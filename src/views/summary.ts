@@ -362,7 +362,7 @@ function renderOpenQuestion(step: Step, question: string, { next }: RunReport, s
 }
 
 function renderWhetherClusterIsSafe({ quorums, verdict }: RunReport, style: Style): readonly string[] {
-  const answer = verdict ? `\`runbook status\` says: ${verdict}` : judgeByQuorums(quorums, style)
+  const answer = verdict ? `\`runbook status\` reports: ${verdict}` : judgeByQuorums(quorums, style)
   if (answer === undefined) return []
   const degradedGroups = Object.entries(quorums ?? {}).filter(([, margin]) => margin.up < margin.members)
   return [

@@ -139,7 +139,7 @@ describe('on the way', () => {
     onExec = () => undefined
     expect(observed.code).toBe(15)
     expect(observed.out).toMatch(
-      /Is the cluster safe\? `runbook status` says: minimal: DOWN[^]*exit code 1 on [^]*\| FATA\[0001\] spoilt\nnext: runbook resume \S+-minimal-1\w{4} --runs-dir \S+\n$/,
+      /Is the cluster safe\? `runbook status` reports: minimal: DOWN[^]*exit code 1 on [^]*\| FATA\[0001\] spoilt\nnext: runbook resume \S+-minimal-1\w{4} --runs-dir \S+\n$/,
     )
   })
 

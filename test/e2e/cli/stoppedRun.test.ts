@@ -22,7 +22,7 @@ it('a restore that is stopped before DTR is back ends with the verdict of status
   const [verdict = ''] =
     /minimal: DATA LOST.*?Nobody can \w+/.exec((await site.type('runbook status minimal.yml')).text) ?? []
   expect({ code, verdict }, text).toEqual({ code: 130, verdict: expect.stringContaining('DTR') as string })
-  expect(text).toContain(`Is the cluster safe? \`runbook status\` says: ${verdict}`)
+  expect(text).toContain(`Is the cluster safe? \`runbook status\` reports: ${verdict}`)
 })
 
 it("the repair that finishes a stopped restore compares the tags, and tells of DTR's vulnerability database", async () => {
