@@ -1,30 +1,29 @@
 import { joinFirstNames } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { parseFactKey } from '../../plan/factChanges.ts'
+import { pickByPath } from '../../plan/itemValues.ts'
 import type { FactName, KindName } from '../../plan/names.gen.ts'
 import type { HostName, Json, Plan, Step } from '../../plan/step.ts'
 
-/** The steps of a plan that act, with the facts from which the plan was made. */
-export interface PlannedWork {
-  readonly plan: Plan
-  readonly facts: Facts
-  readonly steps: readonly Step[]
+/** Looks into the steps of a plan that act, and into the facts from which the plan was made. */
+export function viewWork(plan: Plan, facts: Facts, steps: readonly Step[]) {
+  const select = (...kinds: readonly KindName[]) => steps.filter(({ kind }) => kinds.includes(kind))
+  const hostsOf = (...kinds: readonly KindName[]) => listHosts(select(...kinds))
+  /** Lists the answers to a fact, whatever its arguments. Without `hosts`, all hosts count. */
+  const answers = (fact: FactName, hosts?: readonly HostName[]): readonly Json[] =>
+    [...facts]
+      .filter(([key]) => key.startsWith(`${fact}@`) && (hosts?.includes(parseFactKey(key).host) ?? true))
+      .map(([, answer]) => answer)
+  return { plan, facts, steps, select, hostsOf, answers }
 }
 
-export const selectSteps = ({ steps }: PlannedWork, ...kinds: readonly KindName[]): readonly Step[] =>
-  steps.filter(({ kind }) => kinds.includes(kind))
+export type Work = ReturnType<typeof viewWork>
 
-export const listHosts = (steps: readonly Step[]): readonly HostName[] => [
-  ...new Set(steps.map(({ host }) => host)),
-]
+export const listHosts = (steps: readonly Step[]) => [...new Set(steps.map(({ host }) => host))]
 
-/** Lists the answers to a fact, whatever its host and arguments. */
-export function listAnswers(
-  { facts }: PlannedWork,
-  name: FactName,
-): readonly { host: HostName; answer: Json }[] {
-  const entries = [...facts].filter(([key]) => key.startsWith(`${name}@`))
-  return entries.map(([key, answer]) => ({ host: parseFactKey(key).host, answer }))
+export function pickText(value: Json | undefined, path: string): string | undefined {
+  const picked = pickByPath(value, path)
+  return typeof picked === 'string' ? picked : undefined
 }
 
 const MAX_NAMES = 5

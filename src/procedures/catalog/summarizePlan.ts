@@ -10,27 +10,29 @@ import { pickByPath } from '../../plan/itemValues.ts'
 import type { FactName, KindName } from '../../plan/names.gen.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { isUndo } from '../../plan/reversible.ts'
-import type { Json, Plan, Step } from '../../plan/step.ts'
+import type { Check, Json, Plan, Step } from '../../plan/step.ts'
 import { getSubject } from '../../plan/stepId.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
 import { describeStorage } from '../../products/dtr/storageLocation.ts'
+import { sharedMountQuery } from '../../products/registry/mount.ts'
+import { registryPaths } from '../../products/registry/paths.ts'
 import {
   addPlural,
   countNouns,
   joinWithAnd,
-  listAnswers,
   listHosts,
-  type PlannedWork,
-  selectSteps,
+  pickText,
+  viewWork,
+  type Work,
 } from './plannedWork.ts'
-import { describeMemberChange, listMemberChanges } from './summarizeMembers.ts'
+import { describeMemberChange, isAbsent, listMemberChanges } from './summarizeMembers.ts'
 
 export function summarizePlan(plan: Plan, facts: Facts, overview?: ClusterOverview): string {
   const forecasts = forecastPlan(plan, facts)
   const describe = (...outlooks: readonly string[]): readonly string[] => {
     const acting = plan.steps.filter((_, i) => outlooks.includes(forecasts[i]?.will ?? ''))
     const steps = acting.filter(step => !comesFromPlaybook(step) && !isUndo(step) && !step.cleanup)
-    return steps.length === 0 ? [] : listSentences({ plan, facts, steps }, overview)
+    return steps.length === 0 ? [] : listSentences(viewWork(plan, facts, steps), overview)
   }
   const certain = describe('run')
   const sentences = describe('run', 'depend').map(text =>
@@ -39,7 +41,7 @@ export function summarizePlan(plan: Plan, facts: Facts, overview?: ClusterOvervi
   return sentences.join(' ')
 }
 
-function listSentences(work: PlannedWork, overview: ClusterOverview | undefined): readonly string[] {
+function listSentences(work: Work, overview: ClusterOverview | undefined): readonly string[] {
   const sentences = [
     ...describeRestore(work),
     ...listFixedSentences(work, MAJOR_CHANGES),
@@ -81,7 +83,7 @@ const MINOR_CHANGES: SentenceTable = {
   'loadBalancer.address': 'Sets up the shared IP address on HOSTS',
 }
 
-function listFixedSentences(work: PlannedWork, table: SentenceTable): readonly string[] {
+function listFixedSentences(work: Work, table: SentenceTable): readonly string[] {
   const stepsByKind = Map.groupBy(work.steps, ({ kind }) => kind)
   return [...stepsByKind].flatMap(
     ([kind, steps]) => table[kind]?.replace('HOSTS', joinWithAnd(listHosts(steps))) ?? [],
@@ -97,11 +99,11 @@ const RESTORED_DATA: SentenceTable = {
   'restore.path': 'files of a volume',
 }
 
-function describeRestore(work: PlannedWork): readonly string[] {
+function describeRestore(work: Work): readonly string[] {
   const data = new Set([
     ...listFixedSentences(work, RESTORED_DATA),
-    ...nameSubjects('volume', selectSteps(work, 'volume.restore')),
-    ...nameSubjects('service', selectSteps(work, 'service.load')),
+    ...nameSubjects('volume', work.select('volume.restore')),
+    ...nameSubjects('service', work.select('service.load')),
   ])
   return data.size === 0 ? [] : [`Restores ${joinWithAnd([...data])} from a backup`]
 }
@@ -112,47 +114,30 @@ function nameSubjects(noun: string, steps: readonly Step[]): readonly string[] {
   return names.length === 0 ? [] : [`${addPlural(noun, names.length)} ${joinWithAnd(names)}`]
 }
 
-const findGoal = (step: Step | undefined, fact: FactName) =>
-  step?.goal.find(check => isFact(check.fact, fact))
-
-const pickText = (value: Json | undefined, path: string): string | undefined => {
-  const picked = pickByPath(value, path)
-  return typeof picked === 'string' ? picked : undefined
-}
+const findGoal = (step: Step | undefined, fact: FactName) => step?.goal.find(one => isFact(one.fact, fact))
 
 /** Lists the versions in an answer of `dtr.replica`, which has an entry for each replica on the host. */
 const listReplicaVersions = (answer: Json | undefined): readonly string[] =>
   Object.values(isObject(answer) ? answer : {}).flatMap(replica => pickText(replica, 'version') ?? [])
 
 /** Names the products that are new, with their sizes, and then the members that join or leave the other products. */
-function describeInstallationAndMembers(work: PlannedWork): readonly string[] {
+function describeInstallationAndMembers(work: Work): readonly string[] {
   const changes = new Map(listMemberChanges(work).map(change => [change.noun, change]))
   const takeNewMembers = (noun: string, founders = 0): string => {
     const count = founders + (changes.get(noun)?.joining.length ?? 0)
     changes.delete(noun)
     return countNouns(noun, count)
   }
-  const [[swarm], [dtr], [registry]] = [
-    selectSteps(work, 'ucp.install', 'swarm.init'),
-    selectSteps(work, 'dtr.install'),
-    selectSteps(work, 'registry.member'),
-  ]
+  const [[swarm], [dtr]] = [work.select('ucp.install', 'swarm.init'), work.select('dtr.install')]
+  const ucpVersion = pickText(findGoal(swarm, 'ucp.node')?.is, 'version')
+  const dtrVersion = listReplicaVersions(findGoal(dtr, 'dtr.replica')?.is).join()
   const parts: string[] = []
   if (swarm) {
-    const product =
-      swarm.kind === 'ucp.install' ? `UCP ${pickText(findGoal(swarm, 'ucp.node')?.is, 'version')}` : 'a swarm'
     const workers = changes.has('worker') ? ` and ${takeNewMembers('worker')}` : ''
-    parts.push(`${product} on ${takeNewMembers('manager', 1)}${workers}`)
+    parts.push(`${ucpVersion ? `UCP ${ucpVersion}` : 'a swarm'} on ${takeNewMembers('manager', 1)}${workers}`)
   }
-  if (dtr)
-    parts.push(
-      `DTR ${listReplicaVersions(findGoal(dtr, 'dtr.replica')?.is).join()} with ${takeNewMembers('replica', 1)}`,
-    )
-  if (
-    registry &&
-    listAnswers(work, 'registry.member').every(({ answer }) => answer === null) &&
-    changes.has('registry host')
-  )
+  if (dtr) parts.push(`DTR ${dtrVersion} with ${takeNewMembers('replica', 1)}`)
+  if (changes.has('registry host') && isAbsent(work.answers('registry.member')))
     parts.push(`the registry on ${takeNewMembers('registry host').replace('registry ', '')}`)
   if (parts.length > 0 && changes.get('load balancer')?.leaving.length === 0)
     parts.push(takeNewMembers('load balancer').replace(/^1 /, 'a '))
@@ -161,82 +146,67 @@ function describeInstallationAndMembers(work: PlannedWork): readonly string[] {
   return installed === undefined ? members : [`Installs ${installed}`, ...members]
 }
 
-function describeUpgrades(work: PlannedWork): readonly string[] {
-  const listVersions = (fact: FactName, steps?: readonly Step[]): readonly string[] =>
-    listAnswers(work, fact)
-      .filter(({ host }) => steps?.some(step => step.host === host) ?? true)
-      .flatMap(({ answer }) => pickText(answer, 'version') ?? listReplicaVersions(answer))
-  const [ucp, dtr] = [selectSteps(work, 'ucp.upgrade').at(-1), selectSteps(work, 'dtr.upgrade').at(-1)]
-  const [ucpWorker] = selectSteps(work, 'ucp.upgradeWorker')
-  const [engines, members] = [selectSteps(work, 'docker.upgrade'), selectSteps(work, 'registry.member')]
-  const upgrades = [
-    [
-      'UCP',
-      listVersions('ucp.node'),
-      ucp ? getSubject(ucp) : pickText(findGoal(ucpWorker, 'ucp.node')?.is, 'version'),
-    ],
-    ['DTR', listVersions('dtr.replica'), dtr && getSubject(dtr)],
-    [
-      'Docker Engine',
-      listVersions('docker.engine', engines),
-      pickText(findGoal(engines.at(-1), 'docker.engine')?.args, 'wanted'),
-    ],
-    [
-      'Registry',
-      listVersions('registry.member', members),
-      pickText(findGoal(members[0], 'registry.member')?.args, 'version'),
-    ],
-  ] as const
-  return upgrades.flatMap(([product, running, target]) => {
-    const [oldest] = running
-      .filter(version => target && !coversVersion(target, version))
-      .toSorted(compareVersions)
-    return oldest === undefined ? [] : `${product} ${oldest} becomes ${target}`
-  })
+function describeUpgrades({ select, answers }: Work): readonly string[] {
+  const describe = (product: string, running: readonly Json[], target: string | undefined) => {
+    const versions = running.flatMap(answer => pickText(answer, 'version') ?? listReplicaVersions(answer))
+    const [oldest] = versions.filter(one => target && !coversVersion(target, one)).toSorted(compareVersions)
+    return oldest === undefined ? [] : [`${product} ${oldest} becomes ${target}`]
+  }
+  const [ucp, dtr] = [select('ucp.upgrade'), select('dtr.upgrade')].map(hops => hops.map(getSubject).at(-1))
+  const ucpOfWorkers = pickText(findGoal(select('ucp.upgradeWorker')[0], 'ucp.node')?.is, 'version')
+  const [engines, members] = [select('docker.upgrade'), select('registry.member')]
+  const engine = pickText(findGoal(engines.at(-1), 'docker.engine')?.args, 'wanted')
+  const registry = pickText(findGoal(members[0], 'registry.member')?.args, 'version')
+  return [
+    ...describe('UCP', answers('ucp.node'), ucp ?? ucpOfWorkers),
+    ...describe('DTR', answers('dtr.replica'), dtr),
+    ...describe('Docker Engine', answers('docker.engine', listHosts(engines)), engine),
+    ...describe('Registry', answers('registry.member', listHosts(members)), registry),
+  ]
 }
 
-function describeStorageMove(work: PlannedWork, overview: ClusterOverview | undefined): readonly string[] {
+/** Returns the present and the wanted text at `path`, from the first goal of these steps in which the two differ. */
+function findChange({ facts }: Work, steps: readonly Step[], path: string) {
+  const checks = steps.flatMap(({ goal }) => goal)
+  const pairs = checks.map(check => [facts.get(factKey(check)), check.is].map(one => pickText(one, path)))
+  return pairs.find(([from, to]) => from && to && from !== to)
+}
+
+function describeStorageMove(work: Work, overview: ClusterOverview | undefined): readonly string[] {
   const nameStorage = (settings: Json | undefined): string | undefined => {
     const storage = pickByPath(settings, 'storage')
     return isObject(storage) ? (pickText(storage, 'url') ?? describeStorage(storage)) : undefined
   }
-  const [dtrMove] = selectSteps(work, 'dtr.migrate')
-  if (!dtrMove && selectSteps(work, 'registry.move').length === 0) return []
-  const goal = findGoal(dtrMove, 'dtr.settings')
-  const used = listAnswers(work, 'registry.used').flatMap(({ answer }) => pickText(answer, 'location') ?? [])
-  const from = goal ? nameStorage(work.facts.get(factKey(goal))) : used[0]
+  const goal = findGoal(work.select('dtr.migrate')[0], 'dtr.settings')
+  const [host] = work.hostsOf('registry.move')
+  if (!goal && host === undefined) return []
+  const folder = pickText(work.answers('registry.running', [host ?? ''])[0], 'storage')
+  const share = pickText(work.facts.get(factKey(sharedMountQuery(host ?? ''))), 'now.source')
+  const oldLocation = folder?.includes(registryPaths.shared) ? share?.replace(':/', '/') : folder
+  const from = goal ? nameStorage(work.facts.get(factKey(goal))) : oldLocation
   const to = goal ? nameStorage(goal.is) : overview?.storage?.location
   return [`The storage moves${from ? ` from ${from}` : ''}${to ? ` to ${to}` : ''}`]
 }
 
-function describeNamesAndCertificates(work: PlannedWork): readonly string[] {
-  const [front] = selectSteps(work, 'dtr.reconfigure').filter(step => getSubject(step) === 'front')
-  const goal = findGoal(front, 'dtr.settings')
-  const findChange = (key: string) => {
-    const [from, to] = [pickText(goal && work.facts.get(factKey(goal)), key), pickText(goal?.is, key)]
-    return from && to && from !== to ? `${from} becomes ${to}` : undefined
-  }
-  const newName = findChange('host')
-  const renewing = selectSteps(work, 'registry.member').filter(({ goal: checks }) =>
-    checks.some(
-      check =>
-        pickText(check.args, 'path')?.endsWith('/cert.pem') &&
-        work.facts.get(factKey(check)) &&
-        checkFails(check, work.facts),
-    ),
-  )
+function describeNamesAndCertificates(work: Work): readonly string[] {
+  const [dtr, registry] = [work.select('dtr.reconfigure'), work.select('registry.member')]
+  const names = findChange(work, dtr, 'host')
+  const isRenewed = (check: Check) =>
+    pickText(check.args, 'path') === registryPaths.certificate &&
+    work.facts.get(factKey(check)) &&
+    checkFails(check, work.facts)
   return [
-    ...(newName ? [`DTR's name ${newName}`] : []),
-    ...(findChange('certificate') ? ["DTR gets the playbook's certificate"] : []),
-    ...(renewing.length > 0 ? ["The registry gets the playbook's certificate"] : []),
-  ]
+    names && `DTR's name ${names.join(' becomes ')}`,
+    findChange(work, dtr, 'certificate') && "DTR gets the playbook's certificate",
+    registry.some(({ goal }) => goal.some(isRenewed)) && "The registry gets the playbook's certificate",
+  ].filter(sentence => typeof sentence === 'string')
 }
 
-function describeStacks(work: PlannedWork): readonly string[] {
-  const [query] = selectSteps(work, 'stack.remove').flatMap(({ goal }) => goal)
+function describeStacks(work: Work): readonly string[] {
+  const [query] = work.select('stack.remove').flatMap(({ goal }) => goal)
   const removed = query && work.facts.get(factKey(query))
   return [
-    ...nameSubjects('stack', selectSteps(work, 'stack.deploy')).map(stacks => `Deploys ${stacks}`),
+    ...nameSubjects('stack', work.select('stack.deploy')).map(stacks => `Deploys ${stacks}`),
     ...(Array.isArray(removed)
       ? [`Removes ${addPlural('stack', removed.length)} ${joinWithAnd(removed.map(String))}`]
       : []),

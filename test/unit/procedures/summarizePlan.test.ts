@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Json, Step } from '../../../src/plan/step.ts'
+import type { Host, Json, Step } from '../../../src/plan/step.ts'
 import { summarizePlan } from '../../../src/procedures/catalog/summarizePlan.ts'
 import { plan } from '../views/sample.ts'
 
@@ -10,9 +10,10 @@ function summarize(ids: readonly string[], facts: { readonly [key: string]: Json
     const goal = [{ fact: 'done', host: id, is: true }]
     return { ...(plan.steps[0] as Step), id, kind: kind as Step['kind'], host, goal }
   })
+  const hosts = { ...plan.hosts, d2: plan.hosts['gate'] as Host }
   const answers = { ...Object.fromEntries(ids.map(id => [`done@${id}`, false])), ...facts }
   const known = Object.entries(answers).filter((entry): entry is [string, Json] => entry[1] !== undefined)
-  return summarizePlan({ ...plan, quorums: [], steps }, new Map(known))
+  return summarizePlan({ ...plan, hosts, quorums: [], steps }, new Map(known))
 }
 
 const replicaOnD2 = { 'dtr.replica@d2': { aaa: { version: '2.9.1' } } }
