@@ -6,7 +6,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     title: "The shared IP address is outside the load balancers' subnet",
-    why: 'The shared IP address must be in the same subnet as the load balancers. Otherwise the network never delivers its traffic to them.',
+    why: "The shared IP address is outside the load balancers' subnet, so the network would never deliver its traffic to them.",
     fix: 'Choose a free IP address in the subnet that all load balancers are in. If the address is correct and its network is routed to the load balancers, set `interface`.',
   },
   RB0635: {
@@ -21,7 +21,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     title: 'The VRRP router ID is already used by other machines on the network',
-    why: 'keepalived identifies each shared IP address by a VRRP router ID from 1 to 255, which must be unique in the network. Other machines already use the ID that runbook would assign.',
+    why: 'Other machines on the network already use the VRRP router ID that runbook would give the load balancers. keepalived identifies each shared IP address by this ID (1 to 255), so the ID must be unique in the network.',
     fix: 'Set `loadBalancer.address.routerId` to a free number.',
   },
   RB0637: {
@@ -36,7 +36,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     title: 'This network does not let the shared IP address move between hosts',
-    why: 'The load balancers fail over by moving a shared IP address to another host, which most cloud networks do not allow. Once keepalived is set up, runbook tests the address in every plan. Before keepalived is set up, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.',
+    why: "This network does not let the load balancers' shared IP address move between hosts, so failover would not work. Most cloud networks have this limit. Once keepalived is set up, runbook tests the address in every plan. Before keepalived is set up, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.",
     fix: "Ask your cloud provider to allow the shared IP address on all load balancers (in OpenStack: allowed address pairs). Or put the provider's load balancer in front of them, or use a DNS name with health checks. If your own automation moves the address at the provider, accept this error; runbook then does not test the address.",
     acceptable: true,
     sources: [
@@ -50,7 +50,7 @@ export const balancerDocs = {
     blocks: ['apply', 'restore', 'rebuild'],
     means: 'addressClaimed',
     title: 'A host that is no longer a load balancer could still claim the shared IP address',
-    why: 'A host that was removed from the load balancers still runs keepalived. When it stops getting heartbeats, it assumes that the other load balancers have failed, and claims the shared IP address too. If the playbook has no `address` any more, this is a warning.',
+    why: 'A host that was removed from the load balancers still runs keepalived. When keepalived there stops getting heartbeats, it claims the shared IP address, although another load balancer has it. This is only a warning if the playbook no longer has a shared `address`.',
     fix: 'Run `runbook apply FILE --prune`, which first removes keepalived from the former load balancer. If that host is gone for good, accept this error.',
     acceptable: true,
   },
@@ -66,13 +66,13 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
-    why: 'The load balancer cannot start while another program uses its port. The conflict is only a warning if the load balancer listens on a single address, or if this run may move the other program away from that port.',
+    why: 'Another program listens on a port that the load balancer needs, so the load balancer cannot start. This is only a warning if the load balancer listens on a single address, or if this run may free the port.',
     fix: 'Stop that program, or give the load balancer another `port` or `bind`. Accept this error if the port will be free in time.',
   },
   RB0642: {
     title: 'HAProxy keeps crashing',
     severity: 'warning',
-    why: 'HAProxy keeps crashing. systemd restarts it each time, so the service looks active while clients lose their connections. runbook considers HAProxy healthy once it has stayed up for ten seconds.',
+    why: 'HAProxy keeps crashing, so clients lose their connections. The service still looks active, because systemd restarts it each time. runbook considers HAProxy healthy once it has stayed up for ten seconds.',
     fix: 'Read `journalctl -u haproxy` on the host. `runbook apply` writes the configuration again, and fails if HAProxy still crashes.',
   },
   RB0816: {
@@ -80,7 +80,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
-    why: 'HAProxy before 1.8 cannot reload without closing its listening sockets, and rejects the generated configuration. CentOS and RHEL 7 ship HAProxy 1.5, and Ubuntu 16.04 ships 1.6.',
+    why: "The host's HAProxy is older than 1.8, and would reject the configuration that runbook generates. These old versions also cannot reload without closing their listening sockets. CentOS and RHEL 7 ship HAProxy 1.5, and Ubuntu 16.04 ships 1.6.",
     fix: 'Install HAProxy 1.8 or later, use a host with a newer distribution, or write `kind: nginx`. If HAProxy is not installed yet and your own package source has a newer one, accept this error.',
   },
   RB0873: {
@@ -88,13 +88,13 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
-    why: "runbook replaces the load balancer's whole configuration file. If somebody else wrote that file, any other sites in it would go offline. The file that the package has installed does not count, and a manual change of runbook's own file is only a warning.",
+    why: "The load balancer's configuration file has lines that runbook did not write. runbook replaces the whole file, so any other sites in it would go offline. A manual change to runbook's own file is only a warning. The package's default file is not reported.",
     fix: "Review the diff in the plan. Move any sites that you still need to another load balancer, or write `kind: external` so that runbook leaves this load balancer's configuration alone. Otherwise accept this error for one `apply`. If runbook replaces a file that somebody else wrote or edited, it always keeps a copy beside it, ending in `.before-runbook` or `.kept-CHECKSUM`.",
   },
   RB0875: {
     title: 'A server is drained in the load balancer',
     severity: 'warning',
-    why: 'The server was drained by hand or by an interrupted upgrade, so the load balancer sends it no new connections. `runbook apply` re-enables it.',
+    why: 'A server is drained in the load balancer, so it gets no new connections. The server was drained by hand or by an interrupted upgrade. `runbook apply` re-enables the server.',
     fix: 'Finish the work on that host first, then run `runbook apply`.',
   },
   RB0876: {
@@ -102,7 +102,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
-    why: "The playbook has no `dtr:` section, so `runbook apply` would remove the registry from the load balancer's configuration. The registry would keep running, but no client could reach it.",
+    why: "The load balancer serves a registry, but the playbook has no `dtr:` section. `runbook apply` would therefore remove the registry from the load balancer's configuration. The registry would keep running, but no client could reach it.",
     fix: 'Keep the `dtr:` section. If clients should no longer reach the registry, accept this error with a reason.',
   },
   RB1061: {
@@ -111,7 +111,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
-    why: 'A migration has switched the clients of DTR to the open-source registry. Without `loadBalancer.dtr.servedBy` in the playbook, `runbook apply` would send them back to DTR, which has none of the images pushed since then.',
+    why: 'The playbook still routes clients to DTR, although a migration has switched them to the open-source registry. Without `loadBalancer.dtr.servedBy`, `runbook apply` would send the clients back to DTR. DTR has none of the images pushed since the migration.',
     fix: 'List the hosts of the open-source registry under `loadBalancer.dtr.servedBy`. Or return to DTR with `runbook migrate back FILE --to NEW`, which first copies the newer images to DTR.',
   },
 } satisfies HostFindingDocs

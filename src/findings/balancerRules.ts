@@ -5,7 +5,7 @@ export const balancerRulesDocs = {
   RB0601: {
     severity: 'error',
     title: 'UCP and DTR use the same address and port on the load balancer',
-    why: 'The load balancer passes TLS through without decrypting it, so it cannot tell UCP connections from DTR connections on the same port.',
+    why: 'UCP and DTR use the same address and port on the load balancer. The load balancer does not decrypt TLS, so it cannot tell their connections apart.',
     fix: 'Give UCP and DTR different ports on the load balancer, or different addresses with `bind`.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
@@ -15,14 +15,14 @@ export const balancerRulesDocs = {
   RB0602: {
     severity: 'error',
     title: "The load balancer's port is already used on its host",
-    why: "The load balancer runs on a cluster host where UCP, DTR or UCP's layer 7 routing (Interlock) already listens on the same port.",
+    why: "The load balancer's port is already used on its host, by UCP, DTR or UCP's layer 7 routing (Interlock). Two programs cannot listen on the same port.",
     fix: 'Put the load balancer on its own host, or on another port.',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md'],
   },
   RB0603: {
     severity: 'warning',
     title: "The load balancer runs on one of the cluster's own hosts",
-    why: "If a host is both the load balancer and a cluster member, its failure also cuts clients off from all other members. The vendor's reference architecture uses separate load balancer hosts.",
+    why: "The load balancer runs on one of the cluster's own hosts. If that host fails, clients also lose access to all other members. The vendor's reference architecture uses separate load balancer hosts.",
     fix: 'Put the load balancer on its own host.',
     acceptable: true,
     sources: ["Docker's knowledge base: Docker EE best practices"],
@@ -30,7 +30,7 @@ export const balancerRulesDocs = {
   RB0604: {
     severity: 'error',
     title: "DTR's external URL uses a different port than the load balancer",
-    why: 'At the end of its installation DTR contacts itself at its external URL. If nothing answers on that port, the installation never ends.',
+    why: "DTR's external URL has a different port than the load balancer. At the end of its installation, DTR connects to that URL. If nothing answers on that port, the installation never ends.",
     fix: 'Make the port in `dtr.externalUrl` and `loadBalancer.dtr.port` match.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/issues/1928'],
@@ -38,7 +38,7 @@ export const balancerRulesDocs = {
   RB0605: {
     severity: 'warning',
     title: "DTR's external URL uses a different host name than the load balancer",
-    why: "The TLS certificate is issued for the host name in the external URL. Clients that connect with the load balancer's name get a certificate error.",
+    why: "DTR's external URL has a different host name than the load balancer. The TLS certificate is issued for the name in that URL. Clients that connect with the load balancer's name get a certificate error.",
     fix: 'Use the same host name in the external URL and for the load balancer. If both names lead to the load balancer and the certificate has both, accept this warning.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/issues/4646'],
@@ -46,7 +46,7 @@ export const balancerRulesDocs = {
   RB0606: {
     severity: 'error',
     title: 'The external URL uses a different port than the DTR replica',
-    why: "Without a load balancer, `dtr.externalUrl` points directly to the DTR replica, so it must use that replica's port. Otherwise the installation hangs.",
+    why: '`dtr.externalUrl` has a different port than the DTR replica, so the installation would hang. Without a load balancer, that URL must point directly to the replica.',
     fix: "Make the port in `dtr.externalUrl` and the replica's `httpsPort` match.",
     acceptable: true,
     sources: [
@@ -57,7 +57,7 @@ export const balancerRulesDocs = {
   RB0610: {
     severity: 'warning',
     title: "DTR's external URL has an IP address instead of a DNS name",
-    why: "`dtr.externalUrl` should use a DNS name, which can later be moved to another host. DTR's HSTS headers also work only with DNS names.",
+    why: "`dtr.externalUrl` has an IP address instead of a DNS name. Unlike an address, a name can later be moved to another host. DTR's HSTS headers also work only with DNS names.",
     fix: 'Use a fully qualified name.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
@@ -65,7 +65,7 @@ export const balancerRulesDocs = {
   RB0611: {
     severity: 'warning',
     title: 'DTR has several replicas but no load balancer',
-    why: 'Clients connect to a single registry name. Without a load balancer, they lose access when the replica behind that name fails, even though the other replicas work.',
+    why: "DTR has several replicas but no load balancer, so clients get no failover. If the replica behind the registry's name fails, clients lose access, even though the other replicas work.",
     fix: 'Add a `loadBalancer` section with a name for the registry, because neither UCP nor DTR includes a load balancer. If you manage the load balancer yourself, write `kind: external`.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/use-a-load-balancer.md'],
@@ -73,7 +73,7 @@ export const balancerRulesDocs = {
   RB0612: {
     severity: 'note',
     title: 'UCP has several managers but no load balancer',
-    why: 'Without a load balancer, clients must connect to one specific UCP manager, and get no failover.',
+    why: 'UCP has several managers but no load balancer. Clients must connect to one specific manager, and get no failover.',
     fix: "Add the load balancer's name for UCP under `loadBalancer.ucp`.",
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/use-a-load-balancer.md',
@@ -82,19 +82,19 @@ export const balancerRulesDocs = {
   RB0613: {
     severity: 'note',
     title: 'NGINX does not check the health of replicas',
-    why: 'Open-source NGINX has no active health checks for TCP: a replica that accepts connections but fails its health check stays in the pool.',
+    why: 'Open-source NGINX cannot run active health checks on TCP servers. An unhealthy replica therefore keeps getting clients as long as it accepts connections.',
     fix: 'Use HAProxy as the load balancer if you can.',
   },
   RB0614: {
     severity: 'error',
     title: 'A command for the external load balancer does not name the server',
-    why: 'runbook runs the commands of an external load balancer once for each server, so each command must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
+    why: 'A command for the external load balancer does not say which server it applies to. runbook runs the command once for each server, so it must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
     fix: 'Add the missing placeholder to the command: {host} or {address}, and if needed {product}.',
   },
   RB0615: {
     severity: 'note',
     title: 'There is only one load balancer',
-    why: 'If the only load balancer fails, clients cannot reach the cluster, even though all its members work.',
+    why: 'The playbook has only one load balancer. If it fails, clients cannot reach the cluster, even though all cluster members work.',
     fix: 'List two load balancer hosts. Either give them a shared IP address with `address`, or point the DNS name at both.',
     sources: ['https://github.com/HewlettPackard/Docker-SimpliVity'],
   },
@@ -107,20 +107,20 @@ export const balancerRulesDocs = {
   RB0631: {
     severity: 'error',
     title: 'The shared IP address is invalid or already belongs to a host',
-    why: 'The shared IP address moves between the load balancers on failover. It must not be the permanent address of any host, or two machines would answer for it.',
+    why: "The load balancers' shared IP address is invalid, or is the permanent address of a host. The shared address moves between the load balancers on failover. If it also belonged to a host, two machines would answer for it.",
     fix: "Choose a free IP address in the load balancers' network.",
   },
   RB0632: {
     severity: 'warning',
     title: 'A shared IP address is configured, but there is only one load balancer',
-    why: 'No other host can take over the shared address when the only load balancer fails.',
+    why: 'The playbook sets a shared IP address, but has only one load balancer. If that load balancer fails, no other host can take over the address.',
     fix: 'Name a second host under `loadBalancer.hosts`.',
     acceptable: true,
   },
   RB0633: {
     severity: 'warning',
     title: 'The load balancer does not listen on the shared IP address',
-    why: "`bind` in the playbook's `loadBalancer` section names an address other than the shared IP address, so the load balancer would refuse connections to the shared address.",
+    why: 'The load balancer would refuse connections to its shared IP address, because `bind` in the `loadBalancer` section names a different address.',
     fix: 'Delete `bind`, or write the shared address there.',
     acceptable: true,
   },

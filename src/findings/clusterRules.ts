@@ -6,7 +6,7 @@ export const clusterRulesDocs = {
     severity: 'error',
     isRisk: true,
     title: 'The `accept` list names an error that cannot be waived',
-    why: "The playbook's `accept` list can only waive risks that you may choose to take. The listed error reports a setup that cannot work at all, so it must be fixed.",
+    why: "The playbook's `accept` list names an error that cannot be waived. The error reports a setup that cannot work at all, not a risk that you may choose to take.",
     fix: 'Delete the `accept` entry and fix the error itself. `runbook explain CODE` shows whether an error can be accepted.',
   },
   RB0210: {
@@ -25,7 +25,7 @@ export const clusterRulesDocs = {
     means: 'poorMemberCount',
     severity: 'warning',
     title: 'The swarm has an even number of managers',
-    why: 'A swarm needs more than half of its managers to be up. Two managers tolerate no failure, and four tolerate only one, the same as three.',
+    why: 'The swarm has an even number of managers, which tolerates no more failures than one manager fewer. A swarm needs more than half of its managers to be up. Two managers tolerate no failure, and four tolerate only one, the same as three.',
     fix: 'Use 1, 3, 5 or 7 managers. `apply` refuses to create an even number of managers, but works on a cluster that already has an even number, for example after losing a manager. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     acceptable: true,
     sources: [
@@ -36,7 +36,7 @@ export const clusterRulesDocs = {
   RB0322: {
     severity: 'warning',
     title: 'The swarm has more managers than recommended',
-    why: 'Every manager takes part in every write to the swarm state. At most five managers are recommended, although seven are possible.',
+    why: 'The swarm has more than seven managers, which slows it down. Every manager takes part in every write to the swarm state. At most five managers are recommended.',
     fix: 'Use 5 managers, or 7 if the swarm must survive three simultaneous failures.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
@@ -51,7 +51,7 @@ export const clusterRulesDocs = {
   RB0325: {
     severity: 'warning',
     title: 'Only one of UCP and the registry is highly available',
-    why: 'The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
+    why: 'Only one of UCP and the registry is highly available, so a single host failure can still cause an outage. The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
     fix: 'Use three managers and three registry replicas, or accept this warning with a reason.',
     acceptable: true,
     sources: [
@@ -61,7 +61,7 @@ export const clusterRulesDocs = {
   RB0326: {
     severity: 'warning',
     title: 'Most of the managers are in a single site',
-    why: 'The swarm loses its quorum if the site with most of the managers fails. Spread the managers over three sites: one per site for 3 managers, 2-2-1 for 5, or 3-2-2 for 7.',
+    why: "Too many of the swarm's managers are in a single site. If that site fails, the swarm loses its quorum. Spread the managers over three sites: one per site for 3 managers, 2-2-1 for 5, or 3-2-2 for 7.",
     fix: 'Move managers to other sites. Three sites are needed, because with two, one site always has at least half of the managers.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
@@ -69,7 +69,7 @@ export const clusterRulesDocs = {
   RB0331: {
     severity: 'error',
     title: 'Two hosts in the playbook have the same address',
-    why: 'Every node needs its own fixed IP address. If two hosts have the same address, either one machine is listed twice or an address is mistyped.',
+    why: 'Two hosts in the playbook have the same address, but every node needs its own fixed IP address. Either one machine is listed twice, or an address is mistyped.',
     fix: 'Correct the address, or merge the two entries.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
@@ -77,7 +77,7 @@ export const clusterRulesDocs = {
   RB0332: {
     severity: 'error',
     title: 'Two hosts in the playbook have the same name',
-    why: 'Host names must be unique in a cluster. Names are compared ignoring case and domain, so m1 and m1.example.com count as the same name.',
+    why: 'Two hosts in the playbook have the same name, but names must be unique in a cluster. Names are compared ignoring case and domain, so m1 and m1.example.com count as the same name.',
     fix: 'Rename one of the two hosts, both in the playbook and on the machine.',
     sources: [
       'https://github.com/Mirantis/launchpad/blob/1ae2ea4057b1280fa00754a228cb539bc165687e/pkg/product/mke/phase/validate_hosts.go',
@@ -86,7 +86,7 @@ export const clusterRulesDocs = {
   RB0333: {
     severity: 'warning',
     title: 'Short and full host names are mixed',
-    why: 'Node names should be all short or all fully qualified, because tools look nodes up by the name that `docker node ls` shows.',
+    why: 'The playbook mixes short and fully qualified host names. Tools look nodes up by the name that `docker node ls` shows, so all names should have the same form.',
     fix: 'Use either short or fully qualified names for all nodes.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
@@ -94,7 +94,7 @@ export const clusterRulesDocs = {
   RB0334: {
     severity: 'warning',
     title: 'A node has no static IP address',
-    why: 'UCP requires a static IP address for every node, because its installer advertises an IP address to the other nodes, not a DNS name.',
+    why: "A node's `address` is a DNS name, but UCP requires a static IP address. The UCP installer advertises that IP address to the other nodes.",
     fix: "Replace the DNS name in the host's `address` with its IP address.",
     acceptable: true,
     sources: [
@@ -105,26 +105,26 @@ export const clusterRulesDocs = {
   RB0335: {
     severity: 'error',
     title: "A host's address is not a valid IPv4 address",
-    why: 'An IPv4 address consists of four numbers from 0 to 255.',
+    why: "A host's address in the playbook is not a valid IPv4 address. An IPv4 address consists of four numbers from 0 to 255.",
     fix: 'Correct the IP address of the host in the playbook.',
   },
   RB0341: {
     severity: 'error',
     title: '`extraFlags` repeats an installer flag that runbook already sets',
-    why: 'runbook derives this installer flag from a playbook key. Repeating it in `extraFlags` would pass two conflicting values.',
+    why: '`extraFlags` repeats an installer flag that runbook already derives from a playbook key. The installer would get two conflicting values.',
     fix: 'Delete the flag and use the key that the message names.',
   },
   RB0342: {
     severity: 'error',
     title: "A secret would be passed on the installer's command line",
-    why: "Every user of the host can read a command line with `ps`. The secret would also be stored in the plan and the run's journal.",
+    why: "A flag would put a secret on the installer's command line, where every user of the host can read it with `ps`. The secret would also be stored in the plan and the run's journal.",
     fix: 'Delete the flag: runbook passes secrets in the environment or on standard input.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/backup.md'],
   },
   RB0343: {
     severity: 'error',
     title: 'An installer flag in `extraFlags` can cause data loss',
-    why: '`--unsafe-join` adds a DTR replica even if other replicas are unhealthy, which can split the database and lose data. Do not use it in production.',
+    why: 'A flag in `extraFlags` can cause data loss. `--unsafe-join` adds a DTR replica even if other replicas are unhealthy, which can split the database and lose data. Do not use it in production.',
     fix: 'Delete the flag. If a replica is unhealthy, remove that replica first.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
@@ -132,7 +132,7 @@ export const clusterRulesDocs = {
   RB0344: {
     severity: 'warning',
     title: "A flag in `extraFlags` disables one of the installer's checks",
-    why: "The flag turns off one of the installer's checks of certificates, networks, ports or sizes. Any such problem then appears later, with a less clear error.",
+    why: "A flag in `extraFlags` turns off one of the installer's checks of certificates, networks, ports or sizes. A problem that the check would have found then appears later, with a less clear error.",
     fix: 'Delete the flag, or accept this warning with a reason.',
     acceptable: true,
     sources: [
@@ -143,7 +143,7 @@ export const clusterRulesDocs = {
   RB0401: {
     severity: 'warning',
     title: 'The Docker Engine and UCP versions are not compatible',
-    why: 'Each UCP version is tested with specific Docker Engine versions: UCP 3.1 with 18.09; 3.2 and 3.3 with 19.03; 3.4 to 3.7 with 20.10, 23 and 25. MKE 3.8 requires Docker Engine 23.0.1 or later, and MKE 3.9 requires 25.0.12 or later. Docker Engine 29 requires MKE 3.8.11 or later.',
+    why: "The playbook's Docker Engine version is not compatible with its UCP (MKE) version. Each UCP version is tested with specific Docker Engine versions: UCP 3.1 with 18.09; 3.2 and 3.3 with 19.03; 3.4 to 3.7 with 20.10, 23 and 25. MKE 3.8 requires Docker Engine 23.0.1 or later, and MKE 3.9 requires 25.0.12 or later. Docker Engine 29 requires MKE 3.8.11 or later.",
     fix: 'Use the engine version in the message, or accept this warning with a reason.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/release-notes.md'],
@@ -151,7 +151,7 @@ export const clusterRulesDocs = {
   RB0402: {
     severity: 'warning',
     title: 'The UCP and DTR versions are not compatible',
-    why: 'Each DTR (MSR) version needs a matching UCP (MKE) version. DTR 2.5, 2.6, 2.7 and 2.8 need UCP 3.0, 3.1, 3.2 and 3.3 respectively. MSR 2.9 needs MKE 3.4 to 3.8. MSR 2.10 needs MKE 3.6 to 3.9, and is the only version that supports Docker Engine 29.',
+    why: "The playbook's DTR (MSR) version is not compatible with its UCP (MKE) version. DTR 2.5, 2.6, 2.7 and 2.8 need UCP 3.0, 3.1, 3.2 and 3.3 respectively. MSR 2.9 needs MKE 3.4 to 3.8. MSR 2.10 needs MKE 3.6 to 3.9, and is the only version that supports Docker Engine 29.",
     fix: 'Use the version in the message, or accept this warning with a reason.',
     acceptable: true,
     sources: [
@@ -169,7 +169,7 @@ export const clusterRulesDocs = {
   RB0405: {
     severity: 'error',
     title: 'This version of the product is not supported',
-    why: 'runbook supports DTR 2.5 to MSR 2.x, and UCP 3.0 and later. Older versions do not have installer flags that runbook needs. MSR 3 and later is installed in a completely different way, with Helm or as Swarm services.',
+    why: 'The playbook names a UCP or DTR version that runbook does not support. runbook supports DTR 2.5 to MSR 2.x, and UCP 3.0 and later. Older versions are missing installer flags that runbook needs. MSR 3 and later is installed in a completely different way, with Helm or as Swarm services.',
     fix: 'Use UCP/MKE 3.x with DTR/MSR 2.5 to 2.10.',
     sources: [
       'https://docs.mirantis.com/msr/3.0/cli-ref.html',
@@ -179,7 +179,7 @@ export const clusterRulesDocs = {
   RB0406: {
     severity: 'warning',
     title: 'The Docker package version differs from docker.version',
-    why: 'All nodes must run the same Docker Engine version, but the listed package would install a different version than docker.version.',
+    why: 'A package in `docker.install.packages` would install a different Docker Engine version than `docker.version`. All nodes must run the same version.',
     fix: 'Make `docker.version` and the version in `docker.install.packages` match.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/index.md'],
@@ -187,7 +187,7 @@ export const clusterRulesDocs = {
   RB0407: {
     severity: 'error',
     title: 'This UCP version does not support the --force-recent-backup flag',
-    why: 'The flag --force-recent-backup lets an upgrade proceed without a recent backup. It exists only in UCP (MKE) 3.3 and later, so the installer of an older version would fail.',
+    why: 'The playbook sets `ucp.upgrade.forceRecentBackup`, but this UCP version does not support it, so the installer would fail. The flag --force-recent-backup, which allows an upgrade without a recent backup, exists only in UCP (MKE) 3.3 and later.',
     fix: 'Delete ucp.upgrade.forceRecentBackup, or write version 3.3 or later.',
     sources: [
       'https://docs.mirantis.com/containers/v3.0/dockeree-products/mke/cli/mke-cli-upgrade.html',
@@ -198,7 +198,7 @@ export const clusterRulesDocs = {
     means: 'tooOldForEngine',
     severity: 'warning',
     title: 'DTR or UCP is too old for the API of Docker Engine',
-    why: 'Docker Engine 29 refuses clients below API version 1.40. The installer of DTR 2.9 uses version 1.24 and fails at startup; runbook assumes that older releases do too. runbook needs that installer to install, back up, restore and reconfigure DTR, and to add, remove or repair a replica. Because of API changes, the vendor also requires UCP 3.8.11 before you move to the newer engines. An engine cannot be downgraded, so `apply` refuses an upgrade or installation that would end in an incompatible combination. If the cluster already runs such a combination, no command is refused. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
+    why: 'DTR or UCP is too old for the API of this Docker Engine version. Docker Engine 29 refuses clients below API version 1.40. The DTR 2.9 installer uses API version 1.24 and fails at startup; runbook assumes that older installers do too. Without that installer, runbook cannot install, back up, restore or reconfigure DTR, nor add, remove or repair a replica. Because of API changes, the vendor also requires UCP 3.8.11 before you move to the newer engines. An engine cannot be downgraded, so `apply` refuses an upgrade or installation that would end in an incompatible combination. If the cluster already runs such a combination, no command is refused. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     fix: 'Raise `dtr.version` to 2.10 and `ucp.version` to 3.8.11 or later, together with `docker.version`: `apply` then upgrades them before the engines. Or stay on Engine 25. If the cluster already runs the incompatible versions, let the engines accept old clients as `runbook explain RB1404` describes, make a backup, and then upgrade. If your engines have that setting, you can accept RB0408.',
     acceptable: true,
     sources: [
@@ -218,7 +218,7 @@ export const clusterRulesDocs = {
   RB0702: {
     severity: 'error',
     title: 'Pod and overlay network addresses overlap',
-    why: "The Kubernetes pod range (`ucp.podCidr`) must not overlap the swarm's address pool, which is 10.0.0.0/8 by default. Otherwise the UCP installation hangs, or loses its SSH connection after about twenty minutes.",
+    why: "The Kubernetes pod range (`ucp.podCidr`) overlaps the swarm's address pool, which is 10.0.0.0/8 by default. The UCP installation would hang, or lose its SSH connection after about twenty minutes.",
     fix: 'Choose a range outside 10.0.0.0/8. If the swarm already exists and has another pool, accept this error.',
     acceptable: true,
     sources: ['https://github.com/Mirantis/launchpad'],
@@ -226,14 +226,14 @@ export const clusterRulesDocs = {
   RB0703: {
     severity: 'error',
     title: 'Pod and service addresses overlap',
-    why: 'Kubernetes assigns service addresses from 10.96.0.0/16, or from `--service-cluster-ip-range`. That range must not overlap with the pod address range.',
+    why: 'The Kubernetes pod range overlaps the range of service addresses, but the two must be separate. Kubernetes assigns service addresses from 10.96.0.0/16, or from `--service-cluster-ip-range`.',
     fix: 'Choose pod and service address ranges that do not overlap.',
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
   },
   RB0704: {
     severity: 'warning',
     title: "Pod addresses overlap with Docker's bridge networks",
-    why: "By default, Docker's bridge networks docker0 and docker_gwbridge use 172.17.0.0/16 and 172.18.0.0/16, so pods cannot use these ranges.",
+    why: "The Kubernetes pod range overlaps Docker's bridge networks. By default, Docker's bridge networks docker0 and docker_gwbridge use 172.17.0.0/16 and 172.18.0.0/16, so pods cannot use these ranges.",
     fix: 'Choose another range. If the bridges were moved, accept this warning.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/install/plan-installation.md'],
@@ -241,13 +241,13 @@ export const clusterRulesDocs = {
   RB0705: {
     severity: 'error',
     title: 'An address range in the playbook is not valid CIDR notation',
-    why: 'An address range must be written in CIDR notation, such as 192.168.0.0/16.',
+    why: 'An address range in the playbook is not in CIDR notation, such as 192.168.0.0/16.',
     fix: 'Correct `ucp.podCidr` as the message suggests.',
   },
   RB0707: {
     severity: 'warning',
     title: "A host's address may clash with overlay networks",
-    why: "The swarm takes the subnets of its overlay networks from the start of 10.0.0.0/8. Containers may be unable to reach a host whose address is in such a subnet. runbook warns about hosts in 10.0.0.0/16. DTR hosts should also avoid 10.1.0.0/24, which DTR's overlay network may use.",
+    why: "A host's address may fall into the subnet of an overlay network, so containers may be unable to reach that host. The swarm takes these subnets from the start of 10.0.0.0/8, so runbook warns about hosts in 10.0.0.0/16. DTR hosts should also avoid 10.1.0.0/24, which DTR's overlay network may use.",
     fix: 'Create the swarm with another pool: `swarm.defaultAddrPool`, or for UCP `docker swarm init --default-addr-pool` before the first apply. For 10.1.0.0/24, give the registry another `--overlay-subnet`. If you have done so, accept this warning.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/install.md'],
@@ -255,7 +255,7 @@ export const clusterRulesDocs = {
   RB0709: {
     severity: 'error',
     title: 'The port in `ucp.controllerPort` is reserved by another UCP component',
-    why: 'UCP reserves these ports on every node: 2376, 2377, 6443, 6444, 7946, 9099, 10250 and 12376 to 12390. Version 3.3 adds 9091 and 9094, and version 3.7 adds 9055, 9100 and 10248.',
+    why: '`ucp.controllerPort` names a port that another UCP component needs. UCP reserves these ports on every node: 2376, 2377, 6443, 6444, 7946, 9099, 10250 and 12376 to 12390. Version 3.3 adds 9091 and 9094, and version 3.7 adds 9055, 9100 and 10248.',
     fix: 'Set `ucp.controllerPort` to a port that UCP does not reserve.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/install/system-requirements.md',
@@ -265,7 +265,7 @@ export const clusterRulesDocs = {
   RB0711: {
     severity: 'error',
     title: 'The Kubernetes pod range does not match the Azure subnet of the hosts',
-    why: "With `--cloud-provider=Azure`, pods get their addresses from the Azure virtual network. All nodes must be in one subnet, and `ucp.podCidr` must be that subnet's range.",
+    why: "The Kubernetes pod range does not match the hosts' Azure subnet. With `--cloud-provider=Azure`, pods get their addresses from the Azure virtual network. All nodes must be in one subnet, and `ucp.podCidr` must be that subnet's range.",
     fix: 'Set `ucp.podCidr` to the subnet of the hosts.',
     acceptable: true,
     sources: [
@@ -275,7 +275,7 @@ export const clusterRulesDocs = {
   RB0712: {
     severity: 'error',
     title: 'A node has an IPv6 address',
-    why: 'Nodes can join a swarm over IPv6, but overlay networks carry no traffic between such nodes. DTR and other services that use an overlay network then work on only one host.',
+    why: 'A node has an IPv6 address. Nodes can join a swarm over IPv6, but overlay networks carry no traffic between them. DTR and other services that use an overlay network then work on only one host.',
     fix: "Write the host's IPv4 address. If your engine carries overlay networks over IPv6, accept this error.",
     acceptable: true,
     sources: ['https://github.com/moby/moby/issues/41691'],
@@ -283,7 +283,7 @@ export const clusterRulesDocs = {
   RB0713: {
     severity: 'warning',
     title: '--data-path-addr is an IP address, which is valid on only one node',
-    why: 'The flag --data-path-addr applies to every node, so it should name a network interface. An IP address exists on only one node, and all other nodes would ignore the flag.',
+    why: 'The flag --data-path-addr is set to an IP address, which exists on only one node. All other nodes would ignore the flag. The flag applies to every node, so it should name a network interface.',
     fix: 'Write the name of the interface, as in `--data-path-addr=eth1`, which has to be the same on all nodes.',
     acceptable: true,
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/join/'],

@@ -8,21 +8,21 @@ export const customServiceRulesDocs = {
   RB1420: {
     severity: 'error',
     title: 'An entry under `services` is invalid',
-    why: 'A service under `services` in the playbook has one of these faults. It needs more members than it has. It has the same name as another service. It defines a command without a related command that is required, such as `handOver` without `leader`. Or its `data` section has conflicting keys, or names a folder that does not belong to this service alone.',
+    why: 'An entry under `services` in the playbook is invalid, for one of four reasons. (1) The service needs more members than it has. (2) Another service has the same name. (3) A command is missing its required counterpart, such as `handOver` without `leader`. (4) The `data` section has conflicting keys, or names a folder that does not belong to this service alone.',
     fix: 'Correct the key that the message names. `runbook explain services` lists all keys.',
   },
   RB1421: {
     severity: 'warning',
     acceptable: true,
     title: 'A service loses its quorum if any one member stops',
-    why: 'The service needs all of its members for a quorum, so every restart interrupts it. With two members, runbook still restarts them one after the other. With more members, it refuses every restart.',
+    why: 'A service needs all of its members for a quorum, so every restart interrupts it. With two members, runbook still restarts them one after the other. With more members, runbook refuses every restart.',
     fix: 'Add a host to the service, or lower `needs`, the number of members that must be up.',
   },
   RB1424: {
     severity: 'warning',
     acceptable: true,
     title: 'runbook cannot protect the quorum of a service in an included file',
-    why: "runbook must know a service's members before it contacts any host. This service is declared in a file that a `uses` step includes. That step's `when`, `forEach` or `with` depends on values read from the hosts (`machine` or `facts`).",
+    why: "runbook cannot protect the quorum of a service that is declared in an included file. runbook must know the service's members before it contacts any host. However, the `when`, `forEach` or `with` of the `uses` step that includes the file depends on values from the hosts (`machine` or `facts`).",
     fix: "Select the step's hosts with the `hosts` key instead, or declare the service under `services` in the playbook itself.",
   },
 } as const satisfies FindingDocs
@@ -31,7 +31,7 @@ export const customServiceDocs = {
   RB1422: {
     severity: 'warning',
     title: 'A command that checks a service gave no usable result',
-    why: "A command that the playbook defines to check a service took over 10 seconds, was not found, printed its usage text, or printed a secret. The member then counts as neither up nor down. The command's output is never stored or shown. `plan` and `status` do not retry the command, so it must not fail at random.",
+    why: "A command that checks a service gave no usable result, so the service's member counts as neither up nor down. The command took over 10 seconds, was not found, printed its usage text, or printed a secret. `plan` and `status` do not retry the command, so it must not fail at random. The command's output is never stored or shown.",
     fix: "Test the command with `runbook exec HOST -- sh -c 'COMMAND'`, and correct it. To run it as a user other than root, write `runuser -u USER -- …`.",
   },
   RB1423: {
@@ -39,7 +39,7 @@ export const customServiceDocs = {
     blocks: ['apply', 'restore'],
     acceptable: true,
     title: 'The plan would stop a member of a service while another may be unhealthy',
-    why: 'A member of the service is running, but its health check fails or does not answer, or it refuses the test client. No step of the plan restarts that member. The health command may be wrong, in which case runbook cannot count the quorum. Or an earlier run of the same change broke that member, and this run would break the next.',
+    why: 'The plan would stop one member of a service while another member may be unhealthy. That other member is running, but its health check fails or does not answer, or it refuses the test client. No step of the plan restarts that member. The health command may be wrong, in which case runbook cannot count the quorum. Or an earlier run of the same change broke that member, and this run would break the next member.',
     fix: 'Correct the health command, or repair the member. `--without HOST` leaves one member as it is. If the service is really down, stop its unit on all members: the next `apply` then starts them together.',
   },
   RB1425: {
@@ -54,7 +54,7 @@ export const customServiceDocs = {
     severity: 'error',
     blocks: ['restore'],
     title: 'A service cannot be restored',
-    why: "The backup does not contain the service's data, or has it in a different form than the playbook's `data` section now describes. Or `--service` names a service that is not installed; a restore with that flag installs nothing.",
+    why: "A service cannot be restored from this backup. Either the backup does not contain the service's data, or the playbook's `data` section now describes the data in a different form. This error also occurs if `--service` names a service that is not installed, because a restore with that flag installs nothing.",
     fix: "Choose another backup, or use the playbook in the backup's papers.tar. Without `--service`, a restore installs what is missing.",
   },
   RB1427: {
@@ -62,7 +62,7 @@ export const customServiceDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service has lost its data, which can be restored from a backup',
-    why: 'A service has lost its data, so `apply` would start it empty. runbook detects this in three ways. Too few members for a quorum still have the systemd unit and a non-empty data folder. A restore of the service is unfinished. Or all members belong to a different cluster than runbook has recorded. A member with a recorded cluster whose `identity` command now prints nothing counts as empty, even if it is healthy.',
+    why: 'A service has lost its data, so `apply` would start it empty. runbook reports this in any of three cases. (1) Too few members for a quorum still have the systemd unit and a non-empty data folder. (2) A restore of the service is unfinished. (3) All members belong to a different cluster than runbook has recorded. Even a healthy member counts as empty if its `identity` command used to print a cluster and now prints nothing.',
     fix: 'Run the restore command that the message shows; on new hosts, the service briefly runs without data. Members that still have files may have newer data than the backup. If the service has a `bootstrap` command, you can accept this error for one `apply` to continue from the newest member. To start afresh without the data, accept this error for one `apply`, and after an unfinished restore also delete /var/lib/runbook/restores/NAME on the members.',
   },
   RB1428: {
@@ -71,7 +71,7 @@ export const customServiceDocs = {
     acceptable: true,
     means: 'notOneCluster',
     title: 'The members of a service have split into separate clusters',
-    why: "The service's `identity` command prints different cluster identities on different members, or a different identity than at the last `apply`. Or `members.list` shows healthy members in separate groups, for example after a manual bootstrap. A member that restarts may overwrite its data with that of the other cluster, so you must choose which cluster to keep.",
+    why: 'The members of a service have split into separate clusters, and you must choose which cluster to keep. A member that restarts may overwrite its data with that of the other cluster. runbook detects a split when the `identity` command prints different values on different members, or a different value than at the last `apply`. A split also shows when `members.list` has healthy members in separate groups, for example after a manual bootstrap.',
     fix: 'Save any data that you need from the cluster that you will discard. On its members, stop the systemd unit and move the data away. `apply` then joins them to the remaining cluster. If the remaining cluster is not the one recorded at the last `apply`, accept this error and RB1427 for one `apply`.',
   },
   RB1429: {
@@ -85,7 +85,7 @@ export const customServiceDocs = {
     severity: 'error',
     blocks: ['apply'],
     title: 'Adding a member would make a service lose its quorum',
-    why: 'A new member counts towards the quorum as soon as it is added, even before it runs. Too few of the existing members are known to be up to reach that larger quorum.',
+    why: 'Adding a member would make a service lose its quorum. A new member counts towards the quorum as soon as it is added, even before it runs. Too few of the existing members are known to be up to reach that larger quorum.',
     fix: 'Remove former members with `--prune`. Or first repair the members that are down, and exclude the new member from that run with `--without`.',
   },
   RB1432: {
@@ -93,7 +93,7 @@ export const customServiceDocs = {
     blocks: ['restore'],
     acceptable: true,
     title: "runbook cannot block a service's clients while its dump is restored",
-    why: "A client of a half-restored service reads wrong data, and its writes may be overwritten or break the restore. A restore therefore closes the service's TCP ports to all hosts except its members. If that is impossible, the restore stops before it loads the dump. This happens if the systemd units do not listen on a port themselves, as with a container, or if the host has no iproute2 or a kernel older than 4.17. Closing the ports does not block programs on the members' own hosts.",
+    why: "runbook cannot block a service's clients during a restore, so the restore stops before it loads the dump. A client of a half-restored service reads wrong data, and its writes may be overwritten or break the restore. A restore normally closes the service's TCP ports to all hosts except its members. That is impossible if the systemd units do not listen on a port themselves, as with a container. Closing ports also needs iproute2 and kernel 4.17 or later. Programs on the members' own hosts are never blocked.",
     fix: 'Stop the clients yourself, accept this error, and restore again. The restore then closes no port. Do the same if `load` reaches the service through another host, such as a load balancer.',
   },
   RB1431: {
@@ -101,7 +101,7 @@ export const customServiceDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service cannot be started while a member does not answer',
-    why: 'No member of the service is known to be healthy, and one member does not answer. That member may have the newest data, or already run a cluster, so runbook does not run `bootstrap` on any host. If any member were healthy, `bootstrap` would not be needed: runbook would start the stopped members, and restart the healthy member last.',
+    why: "A service cannot be started, because one member does not answer and no other member is known to be healthy. The unreachable member may have the newest data, or already run a cluster. runbook therefore does not run the service's `bootstrap` command on any host. With a healthy member, runbook would instead start the stopped members, and restart the healthy member last.",
     fix: "Bring the unreachable host back. If it is gone for good, remove it from the service's hosts; any data that only this host had is then lost.",
   },
 } as const satisfies HostFindingDocs

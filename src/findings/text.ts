@@ -17,20 +17,20 @@ export const textDocs = {
   RB0103: {
     severity: 'error',
     title: 'The playbook is too big',
-    why: 'The file is far larger than any real playbook, so it is probably the wrong file. Even a playbook with 20,000 hosts has only 1.3 MB.',
+    why: 'The playbook file is far larger than any real playbook, so it is probably the wrong file. Even a playbook with 20,000 hosts has only 1.3 MB.',
     fix: 'Pass the path of the playbook, not of a log or an archive.',
   },
   RB0104: {
     severity: 'error',
     title: 'The playbook is not UTF-8',
-    why: 'A playbook must be encoded as UTF-8, or as UTF-16 with a byte order mark. In any other encoding, names and paths could be misread.',
+    why: 'The playbook is not encoded as UTF-8, so its names and paths could be misread. UTF-16 with a byte order mark is also accepted.',
     fix: 'Save it as UTF-8, for example with `iconv -t utf-8`.',
   },
   RB0136: {
     severity: 'error',
     isRisk: true,
     title: 'A file that the playbook includes is not UTF-8',
-    why: 'A file of variables or steps must be UTF-8, or UTF-16 with a byte order mark. In another encoding, such as Windows-1252, its names and paths would reach the hosts garbled.',
+    why: 'A file of variables or steps is not encoded as UTF-8, so its names and paths would reach the hosts garbled. The file may be in Windows-1252, for example. UTF-16 with a byte order mark is also accepted.',
     fix: 'Save it as UTF-8, for example with `iconv -f windows-1252 -t utf-8`.',
   },
   RB0105: {
@@ -54,7 +54,7 @@ export const textDocs = {
   RB0108: {
     severity: 'error',
     title: 'The playbook contains a YAML directive',
-    why: "A YAML directive such as `%YAML 1.1` or `%TAG` changes how values are read. For example, 'no' would become false and 0644 an octal number. Playbooks are always read as YAML 1.2.",
+    why: "The playbook contains a YAML directive such as `%YAML 1.1` or `%TAG`, which changes how values are read. For example, 'no' would become false and 0644 an octal number. Playbooks are always read as YAML 1.2.",
     fix: 'Delete the line.',
   },
   RB0109: {
@@ -66,7 +66,7 @@ export const textDocs = {
   RB0110: {
     severity: 'error',
     title: 'Unknown YAML tag',
-    why: 'YAML tags such as `!foo` select custom types, which playbooks do not support.',
+    why: 'The playbook uses a YAML tag such as `!foo`. Tags select custom types, which playbooks do not support.',
     fix: 'Delete the tag.',
   },
   RB0111: {
@@ -78,31 +78,31 @@ export const textDocs = {
   RB0112: {
     severity: 'error',
     title: 'YAML aliases expand to too many values',
-    why: 'A few lines of nested YAML aliases in a playbook can expand to billions of values and exhaust the memory.',
+    why: "The playbook's YAML aliases expand to too many values. A few lines of nested aliases can expand to billions of values and exhaust the memory.",
     fix: 'Write out the values instead of using aliases, or use aliases for smaller parts.',
   },
   RB0113: {
     severity: 'error',
     title: 'A YAML alias refers to an undefined anchor',
-    why: 'The alias `*name` refers to an earlier value marked with the anchor `&name`, but no such anchor exists.',
+    why: 'The playbook uses a YAML alias (`*name`), but no earlier value has the matching anchor (`&name`).',
     fix: 'Mark the value with `&name` above the alias.',
   },
   RB0114: {
     severity: 'error',
     title: 'An unquoted number would lose its leading or trailing zeros',
-    why: 'YAML drops the zeros of unquoted numbers: the version `1.10` is read as 1.1, and the file mode `0644` as 644 (or 420 in YAML 1.1).',
+    why: 'An unquoted number in the playbook would lose its leading or trailing zeros. YAML reads the version `1.10` as 1.1, and the file mode `0644` as 644 (or 420 in YAML 1.1).',
     fix: 'Quote the number if the zero matters; drop the zero if it does not.',
   },
   RB0116: {
     severity: 'error',
     title: 'The YAML merge key `<<` needs a map as its value',
-    why: 'The merge key `<<` copies entries into the current map, so its value must be a map or a list of maps.',
+    why: 'The value of a YAML merge key (`<<`) is neither a map nor a list of maps. The merge key copies entries into the current map, so it cannot use any other value.',
     fix: 'Give the merge key an alias of a map, as in `<<: *defaults`.',
   },
   RB0117: {
     severity: 'error',
     title: 'A YAML key is a list or a map instead of a string',
-    why: 'Every key in a playbook must be a string, although YAML itself also allows lists and maps as keys.',
+    why: 'A key in the playbook is a list or a map. YAML allows that, but every key in a playbook must be a string.',
     fix: 'Write a name before the colon, as in `key: value`.',
   },
   RB0118: {
@@ -114,7 +114,7 @@ export const textDocs = {
   RB0119: {
     severity: 'error',
     title: 'A string contains a NUL character',
-    why: 'Commands, environment variables, paths and names end at a NUL character, so the host would receive a truncated value.',
+    why: 'A string in the playbook contains a NUL character. Commands, environment variables, paths and names end at a NUL character, so the host would receive a truncated value.',
     fix: 'Delete the NUL character (`\\0` or `\\x00` in double quotes). For a file with such bytes, use `file.source`.',
   },
   RB0121: {
@@ -156,37 +156,37 @@ export const textDocs = {
   RB0127: {
     severity: 'error',
     title: 'A list is empty or has duplicates',
-    why: 'A list in the playbook needs at least one entry, and no entry twice. With an empty list of hosts, for example, nothing would be installed.',
+    why: 'A list in the playbook is empty, or has the same entry twice. With an empty list of hosts, for example, nothing would be installed.',
     fix: 'Name at least one entry, and each only once.',
   },
   RB0129: {
     severity: 'error',
     title: 'A name contains characters that are not allowed',
-    why: 'A name in the playbook contains characters that are not allowed. runbook passes names of hosts, users, labels and settings on to other programs, such as Docker, which would reject it.',
+    why: 'A name in the playbook contains characters that are not allowed. runbook passes names of hosts, users, labels and settings to other programs, such as Docker, which would reject this name.',
     fix: "Use the characters that the message lists. For a host: letters, digits, '_', '-' and '.', with a letter or digit at the beginning and the end.",
   },
   RB0130: {
     severity: 'error',
     title: "The playbook's format version is not supported",
-    why: 'The number after `runbook:` is the version of the playbook format. This release supports only version 1.',
+    why: "The playbook's format version, the number after `runbook:`, is not supported. This release of runbook supports only version 1.",
     fix: 'Write `runbook: 1`, or use a release of runbook that supports this format version.',
   },
   RB0131: {
     severity: 'error',
     title: 'The playbook contains a secret in plain text',
-    why: 'A secret must not be written directly in the playbook, because playbooks are kept in version control, reviewed and printed.',
+    why: 'The playbook contains a secret in plain text. Others could read the secret, because playbooks are kept in version control, reviewed and printed.',
     fix: 'Write `env:NAME` or `file:PATH` instead. If the secret was real, change it.',
   },
   RB0132: {
     severity: 'error',
     title: 'The `hostsFrom` file is empty, truncated or in an unknown format',
-    why: 'If the command that generates the `hostsFrom` file fails or is interrupted, it leaves an empty or half-written file. runbook refuses such a file, instead of treating it as a shorter list of hosts.',
+    why: 'The `hostsFrom` file is empty, truncated or in an unknown format. The command that generates the file may have failed or been interrupted. runbook refuses the file, instead of treating it as a shorter list of hosts.',
     fix: 'Generate the `hostsFrom` file again, with `tofu output -json`, `terraform output -json` or `ansible-inventory --list`.',
   },
   RB0133: {
     severity: 'error',
     title: 'The `hostsFrom` file has an unusable Terraform output, group or host',
-    why: 'Each Terraform output or Ansible group that `hostsFrom` names must have at least one host, and each host must have a valid name and address. Plans show addresses, so runbook refuses an output that is marked sensitive, and a value that looks like a secret token instead of a host name.',
+    why: 'The `hostsFrom` file has a Terraform output, Ansible group or host that runbook cannot use. Each output or group that `hostsFrom` names needs at least one host, and each host needs a valid name and address. Plans show addresses, so runbook also refuses an output that is marked sensitive, and a value that looks like a secret token.',
     fix: 'In the Terraform configuration or the Ansible inventory, correct the key that the message names. Then generate the `hostsFrom` file again.',
   },
   RB0134: {
