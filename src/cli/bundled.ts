@@ -27,7 +27,8 @@ function loadAndRunCli(argv: readonly string[]): void {
   process.once('beforeExit', () => (process.exitCode ??= 1))
   void start(argv).then(code => {
     endProcess(code)
-    if (code === 0) chunkLoader.saveCache()
+    // A mistyped command gets no cache file.
+    if (code !== exits.usage) chunkLoader.saveCache()
   })
 }
 

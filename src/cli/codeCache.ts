@@ -37,6 +37,8 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
   const loaded = new Map<string, { readonly module: { exports: unknown }; readonly script: Script }>()
   const folderUrl = pathToFileURL(folder).href
   let isCacheStale = false
+  /** The name of the first chunk has a hash of all others, so a cache that has it belongs to this build. */
+  let isCacheOfThisBuild: boolean | undefined
 
   const load = (name: string): unknown => {
     const existing = loaded.get(name)
@@ -47,7 +49,9 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
       filename,
       ...(cachedData !== undefined && { cachedData }),
     })
-    if (cachedData === undefined || script.cachedDataRejected === true) isCacheStale = true
+    const isCached = cachedData !== undefined && script.cachedDataRejected !== true
+    isCacheStale ||= !isCached
+    isCacheOfThisBuild ??= isCached
     const module: { exports: unknown } = { exports: {} }
     loaded.set(name, { module, script })
     const require = (id: string): unknown =>
@@ -60,7 +64,10 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
     load,
     saveCache() {
       if (cacheFile === undefined || !isCacheStale) return
-      const parts = [...loaded].map(([name, { script }]) => [name, script.createCachedData()] as const)
+      // With other arguments, the same command needs other chunks.
+      const codeByChunk = new Map(isCacheOfThisBuild ? compiled : [])
+      for (const [name, { script }] of loaded) codeByChunk.set(name, script.createCachedData())
+      const parts = [...codeByChunk]
       const index = JSON.stringify(parts.map(([name, { length }]) => [name, length]))
       const body = Buffer.concat([Buffer.from(`${index}\n`), ...parts.map(([, bytes]) => bytes)])
       try {

@@ -42,6 +42,21 @@ describe('the pieces of the shipped program', () => {
     expect(start()).toBe(made)
   })
 
+  it('stay in the cache while the command needs others, until another build starts', () => {
+    const startWith = (...names: readonly string[]): number => {
+      const { load, saveCache } = createChunkLoader(folder, kept)
+      names.forEach(load)
+      saveCache()
+      return statSync(kept).ino
+    }
+    for (const name of ['a.cjs', 'b.cjs', 'later.cjs']) writePiece(name, `exports.name = '${name}'`)
+    startWith('two.cjs', 'a.cjs')
+    const ofBoth = startWith('two.cjs', 'b.cjs')
+    expect(startWith('two.cjs', 'a.cjs')).toBe(ofBoth)
+    startWith('later.cjs')
+    expect(readFileSync(kept, 'latin1')).not.toContain('two.cjs')
+  })
+
   it('keep the characters beyond ASCII that esbuild leaves in regular expressions', () => {
     writePiece('units.cjs', 'exports.pattern = /^\\d+µs$/')
     const { pattern } = createChunkLoader(folder, undefined).load('units.cjs') as { pattern: RegExp }

@@ -1,6 +1,6 @@
 // What a command loads is most of what a short command costs. These counts are the same on every machine.
 import { spawnSync } from 'node:child_process'
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { shipped } from '../../support/shipped.ts'
@@ -51,4 +51,12 @@ it('apply loads at most 4.6 MB up to its login, links it without getters, and ne
   expect(kilobytes).toBeLessThan(4600)
   expect(chunks.filter(chunk => /import_chunk\w+\./.test(readFileSync(chunk, 'utf8')))).toEqual([])
   expect(modules).not.toContain('https')
+})
+
+it('keeps the compiled code of a command that ends with an error, but not of a mistyped one', () => {
+  expect([listLoaded('plan', 'missing.yml').status, listLoaded('plna').status]).toEqual([10, 64])
+  expect(['plan', 'plna'].map(name => existsSync(join(folder, `runbook/${name}.code`)))).toEqual([
+    true,
+    false,
+  ])
 })
