@@ -14,7 +14,7 @@ const SERVICES = 5
 const EXPECTED_TEXTS = {
   // The builds of 0.6.0 and earlier print "asked".
   plan: /hosts (queried|asked)/,
-  status: new RegExp(`${SERVICES} of ${SERVICES} services run`),
+  status: new RegExp(`${SERVICES} of ${SERVICES} services are running`),
 }
 type CommandHandler = keyof typeof EXPECTED_TEXTS
 

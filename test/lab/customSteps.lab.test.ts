@@ -130,8 +130,7 @@ describe.skipIf(reason !== undefined)('custom steps on a swarm behind two balanc
     },
     restart('docker', 'Settings'),
   ]
-  const BOTH_GROUPS =
-    /interrupts: [^()]*\([^()]*\): the swarm managers, one at a time; the registry's members/
+  const BOTH_GROUPS = /interrupts: [^()]*\([^()]*\): the swarm managers, one at a time; the registry hosts/
 
   test('a new daemon.json, and a restart of the balancers', async () => {
     const note = { name: 'Note', hosts: BALANCERS, file: { path: '/etc/haproxy/note', content: 'new' } }

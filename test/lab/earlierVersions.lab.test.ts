@@ -209,7 +209,7 @@ describe.skipIf(reason !== undefined)('a swarm with a stack that 62d1fbdd has bu
       )
       const status = await type('status stack.yml')
       expect(status).toMatch(
-        /^stack: ok .*3 of 3 services run.*does NOT cover volume shop_cache.*Drift: none/,
+        /^stack: ok .*3 of 3 services are running.*does NOT cover volume shop_cache.*Drift: none/,
       )
 
       await expectRestarts(`rollback ${runs.sort().at(-1) ?? ''} --yes`, ['web'])

@@ -135,7 +135,9 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   test('changes its secret, and says before that pushes under way are refused', async () => {
     Object.assign(site.env, { REGISTRY_SECRET: hardSecrets[3] })
     const { pushes, pulls } = await client.during('secret', async () => {
-      expect(await followStatus()).toMatch(/the secret changes: .* pushes under way are refused once/)
+      expect(await followStatus()).toMatch(
+        /the registry's secret changes: .* running pushes are refused once/,
+      )
     })
     expect(pulls.reasons).toEqual({})
     expect(pushes.failed).toBeLessThan(pushes.tried / 10)

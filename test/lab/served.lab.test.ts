@@ -42,12 +42,14 @@ describe.skipIf(reason !== undefined)('status says of a real shop what its clien
     const orders = await orderDuring(site, () => type(0, 'backup create production.yml --yes'), ['m1'])
     console.info(`${orders.length} orders`)
     expect(orders.filter(({ answer }) => !answer.startsWith('200 '))).toEqual([])
-    expect(await type(0, 'status production.yml')).toContain('serves its client')
+    expect(await type(0, 'status production.yml')).toContain('client check passes')
   })
 
   test('a restore from before two migrations', async () => {
     for (const tag of [2, 3]) await type(0, `apply production.yml --only shop_web --set tag=${tag} --yes`)
-    expect(await type(0, 'restore production.yml --volume orders --yes-name shop')).toContain('is due again')
+    expect(await type(0, 'restore production.yml --volume orders --yes-name shop')).toContain(
+      'must run again',
+    )
     expect(await expectDown()).toMatch(/Run `migrate` of shop_web.*next: runbook repair/)
     await type(0, 'repair production.yml --yes')
     expect(await isServed()).toBe(true)

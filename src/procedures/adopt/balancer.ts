@@ -47,7 +47,7 @@ export function draftBalancerSection(
   if (fronts.some(front => JSON.stringify(front) !== JSON.stringify(first)))
     todo(
       ['loadBalancer'],
-      'the load balancers have different configurations; this section follows the first one',
+      'the load balancers have different configurations; this section describes the first load balancer',
     )
   const address = parseVirtualAddress(hosts.map(host => readFileText(host, keepalivedPaths.config, facts)))
   return {

@@ -86,7 +86,7 @@ export function draftClusterPlaybook(cluster: DiscoveredCluster): Draft {
   if (balancers.length === 0 && !swarm)
     todo(
       ['loadBalancer'],
-      'loadBalancer: load balancers cannot be discovered from the nodes. If one is in front of the managers or the registry, add it, so that runbook drains nodes before changing them. init --balancer NAME=ADDRESS reads a balancer that runbook configured.',
+      'loadBalancer: load balancers cannot be discovered from the nodes. If one is in front of the managers or the registry, add it, so that runbook drains nodes before changing them. init --balancer NAME=ADDRESS reads a load balancer that runbook configured.',
     )
   const services = managers.map(host => lookUpAnswer(allServicesQuery(host), facts)).find(Boolean) ?? []
   const stacks = draftStacks(services, cluster.composeFiles ?? [], todo)

@@ -68,14 +68,14 @@ function listNodeDifferences(
     }
     if (!stoppedEngine.readable) return `the engine's data folder on ${host} cannot be read`
     if (stoppedEngine.manager !== managers.includes(host))
-      return `${host} has another role than in the playbook`
+      return `${host} has a different role in the playbook`
     if (engine?.asWanted === false) return `${host} has Docker Engine ${engine.version}`
     const version = stoppedEngine.containers['ucp-controller']?.version
     return ucp && stoppedEngine.manager && version !== ucp.version
       ? `${host} has ${version === undefined ? 'no UCP' : `UCP ${version}`}`
       : undefined
   }
-  const removals = prune === true || absent !== undefined ? ['members are to be removed'] : []
+  const removals = prune === true || absent !== undefined ? ['some members must be removed'] : []
   return [...[...managers, ...workers].flatMap(host => describeDifference(host) ?? []), ...removals]
 }
 

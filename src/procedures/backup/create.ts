@@ -210,7 +210,7 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     title: `Stop Docker and archive the swarm's state on ${host}`,
     ...(services !== '' && {
       interrupts: [`${services} on ${host}`],
-      notes: ['with `backup.stopEngine: false`, no engine stops'],
+      notes: ['set `backup.stopEngine: false` to keep Docker running'],
     }),
     requires: [
       isManager,

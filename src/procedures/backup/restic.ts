@@ -114,7 +114,7 @@ export function checkResticCanRun(
   const hosts = [...new Set(uses.map(({ host }) => host))]
   const isBackupInRestic = hosts.length > 0
   if (isBackupInRestic && !topology.backup?.restic) {
-    const message = 'the backup has its data in a restic repository, and the playbook names none'
+    const message = "the backup's data is in a restic repository, but the playbook names no repository"
     const help = "add 'backup.restic'; copy it from the playbook in the backup's papers.tar"
     return [createFinding('RB0571', ['backup'], message, help)]
   }
@@ -151,9 +151,9 @@ function chooseInstallation({ backup, bundle }: Topology, facts: Facts, host: Ho
   }
   const bundled = bundle?.packages.find(one => one.engine === BUNDLED_RESTIC && one.sha256 === sha256)
   const local = 'file' in program ? program : bundled
-  if (!local) return refuse('the bundle does not contain it', BUNDLE_HELP)
+  if (!local) return refuse('the bundle does not contain restic', BUNDLE_HELP)
   if (local.bytes === undefined)
-    return refuse(`${local.file} is not there`, 'put that file beside the playbook')
+    return refuse(`${local.file} does not exist`, 'put that file beside the playbook')
   const send = {
     send: local.file,
     sha256,

@@ -61,14 +61,14 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
         createFinding('RB1322', ['stacks', spec.name], `${risk} after the engine on ${manager} stops`, help)
       if (isUnanswered)
         return warn(
-          `could not tell whether the services of stack ${spec.name} come back`,
-          'look at them afterwards with `runbook status FILE`',
+          `could not tell whether the services of stack ${spec.name} will restart`,
+          'check the services afterwards with `runbook status FILE`',
         )
       return fragile.map(({ name, isRevived }) => {
         const help = isRevived
           ? "runbook restarts the service's stopped tasks. With `restart_policy: { condition: any }`, the swarm does so itself"
           : "the service's update is not finished, so its tasks on that host stay down: finish the release or roll it back first"
-        return warn(`the swarm may not restart service ${name} of stack ${spec.name}`, help)
+        return warn(`the swarm might not restart service ${name} of stack ${spec.name}`, help)
       })
     }),
     revivals: stacks.flatMap(({ spec, fragile }) => {

@@ -95,7 +95,7 @@ export function planStackStop(
     during: readonly Capture[],
     until = during,
   ) => {
-    const interrupts = [`until the store has ${listNames(until)}`]
+    const interrupts = [`until the backup store has ${listNames(until)}`]
     // Require that the services are ready.
     // If a rollout is unfinished, stopping the service would end its old, healthy tasks, and they would not come back.
     const requires = listReadyChecks(manager, stopped)

@@ -15,7 +15,7 @@ const migrationKinds: readonly KindDoc[] = [
     title: "Record on DTR's hosts that clients have switched to the new registry",
     when: '`runbook migrate cutover FILE --to URL`, or `migrate back`, before clients are switched.',
     does: `Records in the file ${CUTOVER_MARKER_PATH} that clients have switched to the new registry. While this file exists, runbook refuses to copy images from DTR to that registry (RB1250).`,
-    care: 'A rollback stops here, because clients may push to the other registry from now on.',
+    care: 'A rollback cannot go back past this step, because clients may push to the other registry from now on.',
   },
   {
     kind: 'migrate.arrive',

@@ -42,8 +42,8 @@ export function planColdStart(topology: Topology, service: CustomService, facts:
     kind: 'service.bootstrap',
     title: `Start ${name} on all members, beginning with the newest data`,
     notes: [
-      `each is stopped, and measured by: ${position}`,
-      `the first is started by: ${withoutStrictness(bootstrap)}`,
+      `stops each member, and reads its data position with: ${position}`,
+      `starts the first member with: ${withoutStrictness(bootstrap)}`,
     ],
     run: buildColdStartOps(service, members),
     goal: members.flatMap(member => [

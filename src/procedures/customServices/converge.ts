@@ -176,6 +176,6 @@ function checkMemberListIsReadable(service: CustomService, facts: Facts): readon
   const isListReadable = diagnoseMembership(service, facts) !== undefined
   if (isListReadable) return []
   const message = `${service.name} could not list its members, so no member is added or removed`
-  const help = `on ${healthy.host}, 'members.list' must print only names or addresses, as the playbook has them`
+  const help = `on ${healthy.host}, 'members.list' must print only host names or addresses, spelled as in the playbook`
   return [createFinding('RB1422', service.path, message, help, healthy.host)]
 }

@@ -193,7 +193,7 @@ export function explainWhyClientsAreRefused(
   const isHealthy = lookUpAnswer(healthQuery(service, member), facts)?.healthy === true
   const reply = lookUpAnswer(commandResultQuery(service, member, 'client.read'), facts)
   return isHealthy && reply?.passes === false
-    ? `serves no client: 'client.read' ${reply.why ?? 'fails'}`
+    ? `does not answer clients: 'client.read' ${reply.why ?? 'fails'}`
     : undefined
 }
 
@@ -224,6 +224,6 @@ function findUnexplainedFault(
   const help =
     diagnoseCustomService(service, facts).spare >= 0
       ? `repair ${host} first, or continue with --without ${host}`
-      : `check that 'healthy' is right. If ${service.name} really is down, run \`${stop}\` on every member: apply then starts them together`
+      : `check that 'healthy' is correct. If ${service.name} really is down, run \`${stop}\` on every member: apply then starts them together`
   return { text: `the member on ${host} ${describeHealth(health)}`, help }
 }

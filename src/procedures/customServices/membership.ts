@@ -187,7 +187,7 @@ function refuseNewcomer(
   { host }: ServiceMember,
   membersToPrune: readonly FormerMember[],
 ) {
-  const message = `${service.name} would have no quorum from when ${host} is added until that member has started`
+  const message = `${service.name} would have no quorum between adding ${host} and starting that member`
   const namesToPrune = membersToPrune.map(({ host: knownHost, word: listedName }) => knownHost ?? listedName)
   const help =
     namesToPrune.length > 0

@@ -32,7 +32,7 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
   )
   const labelAs = (label: string, all: readonly Command[]) => all.map(command => ({ label, command }))
   return [
-    ...labelAs('a leader first hands over by', leaderHandOvers),
+    ...labelAs('if it is the leader, first hands over with', leaderHandOvers),
     ...labelAs('validated by', listUserValidateCommands(step, actionCommands)),
     ...labelAs('$', listUserWrittenCommands(step, actionCommands).map(withoutRegister)),
     ...labelAs('checked by', goalCommands),
@@ -142,7 +142,7 @@ function describeTriggeredAction(step: Step, [service]: readonly Check[]): reado
   // A plain restart and a one-shot unit have no check that names the unit, so take the name from the script's last argument.
   const op = step.run.find(isOneShot) ?? step.run.find(isRestart)
   const unit = op && 'exec' in op ? op.exec.argv.at(-1) : undefined
-  const action = step.run.some(isOneShot) ? 'run to its end' : inferHandlerVerb(step)
+  const action = step.run.some(isOneShot) ? 'runs to completion' : inferHandlerVerb(step)
   return typeof unit === 'string' ? [`service ${unit}: ${action}`] : []
 }
 

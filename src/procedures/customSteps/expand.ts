@@ -80,7 +80,7 @@ import { draftUnresolvedOps } from './unresolvedOps.ts'
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
-    'Whether a step whose condition or content depends on the machine was already decided when the plan was made. Never true.',
+    'A placeholder for a step whose condition or content depends on host facts that were unknown during planning. Never true.',
   scope: 'host',
   probe: () => ({ argv: ['true'] }),
   parse: ({ code }) => (code === 0 ? false : undefined),
@@ -328,7 +328,7 @@ function buildHostStep(
   const undecidedConditions = [...(scope.open ?? [])]
   const runtimeConditions = [...(scope.later ?? [])]
   let missingQuery: FactRef | undefined
-  if (scope.itemsOf !== undefined) undecidedConditions.push(`there is something in ${scope.itemsOf}`)
+  if (scope.itemsOf !== undefined) undecidedConditions.push(`${scope.itemsOf} is not empty`)
   for (const { when } of [...groupsInSameFile(groups), spec]) {
     if (when === undefined || (scope.itemsOf !== undefined && mentionsItem(when))) continue
     const applies = catchUndecided(

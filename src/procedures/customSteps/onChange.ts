@@ -144,7 +144,7 @@ export function skipStepsOfGroupsThatAreNotDue(
     const [gate] = gates
     if (gate === undefined) return entry
     if (gates.length > 1 || entry.steps.some(({ onlyFor }) => onlyFor)) {
-      const message = `'${entry.name}' depends on the 'onChange' of '${gate.name}', and on a second condition that only the run can decide`
+      const message = `'${entry.name}' depends on the 'onChange' of '${gate.name}', and on a second condition that is known only at run time`
       reportError(entry.path, invalidKeys([], message, 'let a command test that condition itself'))
     }
     const addCondition = (step: Step): Step => {
@@ -205,7 +205,7 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   if (action?.kind === 'service' && !restarts)
     reject(
       `'onChange' requires a service that is restarted, reloaded or completed, not '${action.state}'`,
-      "write 'state: restarted', which also means that it runs",
+      "write 'state: restarted', which also starts a stopped service",
     )
   else if (action !== undefined && !restarts && action.kind !== 'command' && action.kind !== 'reboot')
     reject(

@@ -111,7 +111,7 @@ export function buildRevocationSteps(
     const query = factQuery(droppedAdditionsFact, host, args)
     const describeEffect = (addition: Addition): string =>
       answer.shared.includes(addition.item)
-        ? `leaves ${describeAddition(addition)} to another playbook that wants it`
+        ? `keeps ${describeAddition(addition)}, which another playbook still declares`
         : `removes ${describeAddition(addition)}`
     const step: Step = {
       id: `steps.revoke@${host}:${name}`,
@@ -153,7 +153,7 @@ export function checkWhatLoginStillNeeds(topology: Topology, facts: Facts): read
       .map(addition => {
         const message = `the playbook no longer has ${describeAddition(addition)} of ${dropped.name}, but it is kept, because runbook's own login may need it`
         const help =
-          "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
+          "apply as another user, or with another key under 'ssh.identityFile'; or put the entry back into the playbook"
         const warning = createFinding('RB1601', ['steps'], message, help, dropped.host)
         // Keep this a warning, flagged as a risk. An error would block the plan, and with it the removal of all other keys.
         return isAccepted(topology, warning.code) ? warning : { ...warning, isRisk: true as const }

@@ -274,7 +274,10 @@ function checkUnitCanBeEnabled(
   // from an init script, because the setting would stop the service from starting at boot.
   const [reason, help] =
     unitFileState === 'generated'
-      ? ['it has no unit file of its own', "write one for it; 'enabled: false' would disable it at boot"]
+      ? [
+          'it has no unit file of its own',
+          "write a unit file for it; 'enabled: false' would disable it at boot",
+        ]
       : ['other units start it', "write 'enabled: false'"]
   const message = `${unit} is ${unitFileState} on ${host}: it cannot be enabled, ${reason}`
   return [createFinding('RB0915', [...path, 'service'], message, help, host)]
@@ -295,7 +298,7 @@ function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding
     const namePath = [...path, 'name']
     if (slug === '') {
       const message = `'${name}' has no letter or digit, so no step id can be made from it`
-      return [createFinding('RB0902', namePath, message, 'add a word')]
+      return [createFinding('RB0902', namePath, message, "add a word to the step's name")]
     }
     const earlier = bySlug.get(slug)
     if (earlier === undefined) {
@@ -319,7 +322,7 @@ function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding
       earlier.name === name
         ? `an earlier step is already called '${earlier.name}'`
         : `the earlier step '${earlier.name}' gets the same id, because only letters and digits count`
-    return [createFinding('RB0902', namePath, message, 'give it a name of its own')]
+    return [createFinding('RB0902', namePath, message, 'give the step a unique name')]
   })
 }
 
@@ -374,7 +377,7 @@ function validateStepShape(spec: StepSpec, path: KeyPath, wantsChecks: boolean):
         'RB0903',
         [key],
         `'${key}' is only allowed together with 'steps'`,
-        'put the steps that it is meant for into a group',
+        'put the steps that it applies to into a group',
       )
   if (spec.hosts.length === 0) report('RB0914', ['hosts'], `step '${spec.name}' selects no host`)
   if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)

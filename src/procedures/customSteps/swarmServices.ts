@@ -40,7 +40,7 @@ export function warnOfUnawaitedServices(
 ): readonly Finding[] {
   const messages =
     evacuation === 'unknown'
-      ? [`no manager has told which services run, so '${name}' neither moves nor awaits any`]
+      ? [`no manager reported which services run, so '${name}' neither moves them nor waits for them`]
       : (evacuation?.broken ?? []).map(
           one => `service ${one.name} ${one.problem} already, so '${name}' does not wait for it`,
         )

@@ -63,12 +63,12 @@ function draftOpsOrManualTask(action: ActionSpec, context: HostContext): readonl
   if (action.kind !== 'template' || action.candidates !== undefined) {
     const keys = JSON.stringify(action)
     const shownKeys = action.kind === 'command' ? keys : hideUrlPasswords(keys)
-    return [manualTask(`By hand on ${host}, with what the machine is: ${shownKeys}`)]
+    return [manualTask(`By hand on ${host}, using that host's facts: ${shownKeys}`)]
   }
   const { path, mode = '0644', text, source } = action
   return [
     { write: read.text(path, ['path']), content: text, mode },
-    manualTask(`By hand on ${host}: fill in what ${source.file} asks of the machine.`),
+    manualTask(`By hand on ${host}: fill in the host facts that ${source.file} uses.`),
   ]
 }
 

@@ -84,6 +84,6 @@ export function checkActiveBackend(
   const help =
     way === 'back'
       ? 'clients already use DTR, so `migrate back` is not needed'
-      : 'nothing is left to move; `migrate back` returns the clients to DTR, with the images pushed since'
+      : 'all clients were already moved; `migrate back` returns the clients to DTR, with the images pushed since'
   return [{ ...finding, message: `DTR's clients are sent to ${active}`, help }]
 }

@@ -222,7 +222,7 @@ function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Ha
         id: `migrate.arrive@${replica.host}`,
         kind: 'migrate.arrive',
         title: isManaged
-          ? `Wait until every engine reaches ${addresses} as ${name}`
+          ? `Wait until every Docker host reaches ${addresses} as ${name}`
           : `Wait for you to point ${name} at ${addresses}, in DNS or your load balancer`,
         section: SECTIONS.cutover,
         host: replica.host,

@@ -206,7 +206,7 @@ export function buildCopyImagesStep(
   const lastOrFirst = isLast ? 'last' : 'first'
   const round = transfer.quietSeconds === undefined ? lastOrFirst : 'rest'
   const { section, title } = {
-    first: { section: SECTIONS.images, title: `Copy what is missing from ${names}` },
+    first: { section: SECTIONS.images, title: `Copy the missing images from ${names}` },
     last: { section: SECTIONS.closed, title: `Copy the last images from ${names}, and compare every digest` },
     rest: {
       section: SECTIONS.afterwards,

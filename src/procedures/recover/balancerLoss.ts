@@ -52,8 +52,8 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
   when: 'A load balancer in the playbook is not running, has a different configuration, or has a back end disabled.',
   outline: [
     'if another load balancer host is running: clients reach it by its address or by DNS; name the lost host with `--without`',
-    'if the host is reachable: install missing packages, validate and load the configuration from the playbook, and enable every member',
-    "if the load balancer is external: run the playbook's add command for each missing member",
+    'if the host is reachable: install missing packages, validate and load the configuration from the playbook, and enable every back end',
+    "if the load balancer is external: run the playbook's add command for each missing back end",
     'if the host is permanently lost: set up a new machine with the same name and run this again',
   ],
   source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',

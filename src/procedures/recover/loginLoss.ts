@@ -70,7 +70,7 @@ export const loginLoss: Recipe = defineRecoveryRecipe({
     const { failingManagers } = membership
     const startable = failingManagers.filter(host => isEngineStopped(context.facts, host))
     if (startable.length === 0 || startable.length < failingManagers.length) return []
-    const reason = `the engine of ${formatHostList(startable)} is off, and apply starts it`
+    const reason = `Docker Engine on ${formatHostList(startable)} is stopped, and apply starts it`
     return refuseRecovery(name, reason, managersPath)
   },
   recoveryPerProduct: lostHosts => [

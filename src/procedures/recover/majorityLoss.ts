@@ -194,7 +194,7 @@ function listRepairRisks(context: RecoveryContext, newest: readonly HostName[]):
   const gone = lost.filter(host => topology.dtr?.replicas.some(replica => replica.host === host))
   const findings: Finding[] = []
   if (startable.length > 0) {
-    const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its quorum`
+    const message = `starting the replicas on ${formatHostList(startable)} would restore DTR's quorum`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --give-up'
     findings.push(createFinding('RB0863', path, message, help))
   }
@@ -219,7 +219,7 @@ export const majorityLoss: Recipe = defineRecoveryRecipe({
   when: 'No replica answers without an error, but a reachable host still has the database of a replica.',
   outline: [
     'first try to repair the nodes (Docker Engine, network, disk); if the quorum returns, nothing is lost (`runbook apply`)',
-    'keep the replica whose database files were written last; if that does not show which replica has all writes, name it with `--survivor`',
+    'keep the replica whose database files were written last; if it is unclear which replica has all writes, choose one with `--survivor`',
     'check again that DTR is down, then run emergency-repair on that replica: it drops all other replicas, but keeps their volumes',
     'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`); on rebuilt hosts the next `apply` joins them',
     "if the repair fails: name that replica's host with `--without`, and the next best replica is kept",

@@ -83,10 +83,10 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
   name: 'registry-member-loss',
   isPartOfConverge: true,
   title: 'A host of the open-source registry is lost',
-  when: 'The registry does not answer on a host, or is not installed there any more. The others serve the same images.',
+  when: 'The registry does not answer on a host, or is not installed there any more. The other hosts serve the same images.',
   outline: [
-    'this is not urgent: the other members keep serving, and the load balancer skips members that are down',
-    'if the host is reachable: restore the files, start the member and verify its storage access, then enable it in the load balancer',
+    'this is not urgent: the other registry hosts keep serving, and the load balancer skips hosts that are down',
+    'if the host is reachable: restore the files, start the registry and verify its storage access, then enable it in the load balancer',
     'if a new machine has the same name: mount the storage and install the package first, then continue as above',
     'if the host is permanently lost: set up a new machine with the same name and run this again, or remove the host from the playbook and apply',
     'if the registry answers but cannot reach its storage: use registry-storage-loss',
@@ -111,7 +111,7 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
       return refuse(
         unknown.length > 0
           ? `${formatHostList(unknown)} cannot tell`
-          : `${formatHostList(installed.toSorted())} serve, which is enough`,
+          : `${formatHostList(installed.toSorted())} serve clients, which is enough`,
       )
     const obstacle = explainWhyMembersWouldNotStart(context) ?? explainWhyEditMustComeFirst(context)
     return obstacle === undefined ? [] : refuse(obstacle, ['storage'])

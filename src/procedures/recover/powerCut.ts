@@ -216,9 +216,9 @@ export const powerCut: Recipe = defineRecoveryRecipe({
   name: 'power-cut',
   isPartOfConverge: true,
   title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
-  when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
+  when: 'The hosts are reachable, but the swarm or the registry is down because too many Docker Engines or replicas are stopped.',
   outline: [
-    'start every engine that belongs to the swarm, except those of managers and replicas that were declared lost, and wait for the managers',
+    'start Docker on every swarm node, except on managers and replica hosts that were declared lost; then wait for the managers',
     'start every replica that is found, even if it is no longer in the playbook, and wait until the replicas see each other',
     'nothing is installed, joined or removed: `runbook apply` does this first by itself, then plans the rest',
   ],

@@ -199,7 +199,7 @@ export function checkNewClusterPreconditions(
   if (survivor !== undefined && !wasGivenUp(context.facts, survivor))
     findings.push(...checkStateOfGivenUpManagers(topology, context.facts, survivor, withoutLeader))
   if (!isResuming && nextMove(managers) === 'start') {
-    const message = `the engines of ${formatHostList(startable)} could be started, and with them the managers would have their quorum`
+    const message = `starting Docker Engine on ${formatHostList(startable)} would restore the managers' quorum`
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --give-up'
     findings.push(createFinding('RB0863', path, message, help))
   }

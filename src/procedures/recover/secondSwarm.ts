@@ -63,7 +63,7 @@ function explainWhySecondSwarmCannotBeDissolved(
     name => !primaryObjects.includes(name) && !isOwnLeftover(name, primaryObjects),
   )
   if (wouldBeLost.length > 0)
-    return `has objects that are missing in the swarm of ${primary}: ${wouldBeLost.join(', ')}`
+    return `has objects that are missing from the swarm of ${primary}: ${wouldBeLost.join(', ')}`
   const cannotBeMadeLeaderless = secondSwarmManagers.length === 1
   return cannotBeMadeLeaderless ? 'runbook never resets a manager that sees a leader' : undefined
 }

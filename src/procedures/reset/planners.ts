@@ -105,7 +105,7 @@ function buildLeaveSwarmStep(host: HostName, requires: readonly Check[], needs: 
     ...irreversibleStep,
     id: `docker.leave@${host}`,
     kind: 'docker.leave',
-    title: `Make ${host} leave the swarm for good`,
+    title: `Make ${host} leave the swarm permanently`,
     section: 'Swarm goes',
     host,
     needs,

@@ -151,7 +151,7 @@ function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data 
     else if (service.data?.[part.how] === undefined)
       refuse(`the backup has a ${part.how} of it`, "copy 'data' from the playbook in the backup's papers.tar")
     else if (only && !isInstalled(service, facts))
-      refuse('a member is not installed', 'restore without --service, or apply first')
+      refuse('a member is not installed', 'restore without --service, or run `runbook apply FILE` first')
     else targets.push({ service, part })
   }
   return { targets, findings }
@@ -270,12 +270,14 @@ function buildSteps(
       ...fields,
     })
   const notesOnClients = [
-    closesPorts && 'other hosts than the members cannot reach its TCP ports from the load until the check',
-    closesPorts && "programs on the members' own hosts are not kept out",
-    !loadsEach && !closesPorts && `clients are not kept out, since ${CLIENTS_NOT_KEPT_OUT} is accepted`,
+    closesPorts && 'until the loaded data is checked, only members can reach its TCP ports',
+    closesPorts && "programs on the members' own hosts can still connect",
+    !loadsEach &&
+      !closesPorts &&
+      `clients can connect during the load, since ${CLIENTS_NOT_KEPT_OUT} is accepted`,
     isStopped &&
       !isInstalled(service, facts) &&
-      `before this step ${name} runs empty and is open to clients; what they write then is set aside`,
+      `before this step, ${name} runs empty and accepts clients; any data that they write is set aside`,
   ].filter(note => note !== false)
   const clear = members.map((member, i) => {
     const [{ host }, folder = ''] = [member, getDataFolder(member)]
@@ -285,7 +287,7 @@ function buildSteps(
       title: isStopped
         ? `Stop ${name} on ${host}, and empty ${folder}`
         : `Record on ${host} that ${name} is being restored`,
-      ...(isReplacing && { notes: [`what ${host} has now ${SET_ASIDE} ${folder}.before-TIME`] }),
+      ...(isReplacing && { notes: [`the current data on ${host} ${SET_ASIDE} ${folder}.before-TIME`] }),
       // Block the service's ports before stopping it, because runbook can find out which ports it uses only while it runs.
       run: [...(isLive ? closePorts('').slice(i, i + 1) : []), run('clear', member, id)],
       goal: [reaches('cleared', member)],
@@ -309,7 +311,7 @@ function buildSteps(
         // Close the ports only after the download, so that a service that still has its data keeps serving meanwhile.
         ...(isLive ? [] : closePorts('strict')),
         {
-          exec: { ...loading, ...(isOverwriting && { deletes: `the data that ${name} has now` }) },
+          exec: { ...loading, ...(isOverwriting && { deletes: `the current data of ${name}` }) },
           on: member.host,
           timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS,
         },

@@ -114,7 +114,7 @@ function withReplicaDetached(topology: Topology, facts: Facts, leave: Step): Ste
     ...leave,
     run: [scriptOp(DETACH_REPLICA, 'runbook-restore-detach', [], 600), ...leave.run],
     ...(replicas.length > 0 && {
-      interrupts: ['DTR and the quorum of its database, until the replicas have joined the new swarm'],
+      interrupts: ['DTR and its database, until the replicas have joined the new swarm'],
     }),
     afterwards: replicas.map(one => ({ ...dtrReplicaQuery(one), is: { [one.id]: { running: false } } })),
   }

@@ -93,7 +93,7 @@ export function checkRegistryRestore(
   }
   if (images?.kind === 'copy' && imagesQuery === undefined) {
     const message = `the images of backup ${backupName} are files, and the playbook keeps images in ${topology.storage.kind}`
-    const help = 'restore onto a folder or an NFS export, then move the images by `runbook migrate`'
+    const help = 'restore onto a folder or an NFS export, then move the images with `runbook migrate`'
     return [createFinding('RB0531', ['storage'], message, help)]
   }
   const snapshotTarget =
@@ -224,7 +224,7 @@ function buildImageRestoreStep(
       ? `Add the missing tags from backup ${source.set.set}`
       : `Put the images of backup ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
     ...(isTopUp && {
-      notes: ['no tag is overwritten; tags that were deleted since the backup come back too'],
+      notes: ['overwrites no tag, but restores tags that were deleted since the backup'],
     }),
     host,
     // Require that the playbook's NFS export is mounted, or the images would land on the local disk or in a former export.

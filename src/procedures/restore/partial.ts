@@ -113,7 +113,7 @@ function planRepositoryRestore(
     id: `restore.repository@${host}`,
     kind: 'restore.repository',
     title: `Add the missing tags of ${repository} from backup ${backupName}`,
-    notes: ['no tag is overwritten; its tags that were deleted since the backup come back too'],
+    notes: ['overwrites no tag, but restores tags that were deleted since the backup'],
     host,
     requires: [acceptsPushes],
     run: [

@@ -430,7 +430,7 @@ const isRegistryLeftForRepair = (context: Context, { set: backupSet }: RestoreSo
  * last, once the registry serves their images again.
  */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
-  const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
+  const notes = ["the stack's services are restored with the swarm, then updated to match the playbook"]
   const findings: Product['findings'] = (topology, facts) =>
     product.findings(withObjectsOfBackup(topology, facts, source.set), facts)
   return withPlanner({ ...product, findings }, context => {
@@ -441,7 +441,7 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
       if (!isSwarmLost || needsNewSwarm(topology, facts, source.set)) return step
       const marked = markOnlyIfStillNeeded({ ...step, notes }, context, source)
       if (step.kind !== 'stack.deploy') return marked
-      return { ...marked, risk: 'interrupts', interrupts: ['the services that differ from the set'] }
+      return { ...marked, risk: 'interrupts', interrupts: ['the services that differ from the backup'] }
     })
   })
 }

@@ -78,8 +78,8 @@ export function checkRestoreWithoutRaftLog(
     ? 'the swarm is re-created from the playbook, including edits that were never applied. Earlier releases, and manually created secrets and node labels, are not restored'
     : `the swarm comes back without the configs and secrets of the later backup ${name}`
   const wayBack = chosen.parts.includes('swarm')
-    ? `these can only be restored on a manager named ${swarm.host} at ${swarm.address}`
-    : 'the backup has no raft log, so re-create these by hand'
+    ? `these objects can only be restored on a manager named ${swarm.host} at ${swarm.address}`
+    : 'the backup has no raft log, so re-create these objects by hand'
   const earlier =
     isNew && earlierSwarmSet !== undefined
       ? `. To get an earlier state of them, and of all data: \`runbook restore FILE --backup ${earlierSwarmSet}\``

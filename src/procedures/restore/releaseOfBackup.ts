@@ -107,7 +107,7 @@ export function withReleaseOfBackup(
   return { ...stack, files }
 }
 
-export const DUE_AGAIN = 'is due again:'
+export const DUE_AGAIN = 'must run again:'
 
 /**
  * Names the `beforeRelease` commands, such as migrations,

@@ -202,7 +202,7 @@ export function buildRestoreSwarmStep(
     risk: 'irreversible',
     ...(survivingWorkers.length > 0 && {
       interrupts: [
-        `the tasks on ${survivingWorkers.join(', ')} that the set lacks, or has in another release`,
+        `the tasks on ${survivingWorkers.join(', ')} that are not in the backup, or belong to another release`,
       ],
     }),
     takes: { p50Seconds: 60, p90Seconds: 300 },
@@ -249,7 +249,7 @@ export function buildRestoreUcpStep(
       {
         exec: {
           ...scriptCommand(REMOVE_STALE_UCP, 'runbook-restore-clear', survivingWorkers),
-          deletes: 'what is left of the lost UCP on that host',
+          deletes: 'the leftovers of the lost UCP on that host',
         },
         timeoutSeconds: 900,
       },

@@ -61,8 +61,8 @@ function placeService(
   backupSet: BackupSet,
   { volumes, hasOneTask, runsOnce }: ServiceNeeds,
 ): { readonly pin?: HostName; readonly obstacle?: string } {
-  if (topology.original) return { obstacle: "a copy must not do the original cluster's work" }
-  if (runsOnce) return { obstacle: 'it would run once more' }
+  if (topology.original) return { obstacle: "a restored copy must not do the original cluster's work" }
+  if (runsOnce) return { obstacle: 'it would run a second time' }
   if (volumes.length === 0) return {}
   const queries = listVolumeCopyQueries(topology, backupSet)
   const hosts = queries

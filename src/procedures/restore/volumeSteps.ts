@@ -131,7 +131,7 @@ function withAnonymousVolumesSetAside(
     ...stop,
     notes: volumes.map(
       ({ service, path, host }) =>
-        `what ${service} has written to ${path} on ${host} ${SET_ASIDE} volume ${service}.ID.before-TIME`,
+        `the data of ${service} in ${path} on ${host} ${SET_ASIDE} volume ${service}.ID.before-TIME`,
     ),
     run: [...hosts.map(host => volumeScriptOp(host, setAsideScript, 'aside', names)), ...stop.run],
   }
@@ -240,11 +240,9 @@ function buildRestoreStep(
         ? [`loaded ${part.database ? `as ${part.database}` : `by: ${volume.decision?.load ?? ''}`}`]
         : []),
       ...describeCommandsDueAfterRestore(topology, facts, source.set, stack),
-      ...(isReplacing ? [`what ${host} has now ${SET_ASIDE} volume ${name}.before-TIME`] : []),
+      ...(isReplacing ? [`the current data on ${host} ${SET_ASIDE} volume ${name}.before-TIME`] : []),
       ...('copy' in located && located.host !== host
-        ? [
-            `${LEFT_BEHIND} the old volume ${name} on ${located.host}, with all that was written since the backup`,
-          ]
+        ? [`${LEFT_BEHIND} the old volume ${name} on ${located.host}, with all data written since the backup`]
         : []),
     ],
     section: 'Restore',
@@ -274,7 +272,7 @@ function buildRestoreStep(
     title: target.hasMovedHere
       ? `Keep the newer copy of volume ${name} on ${host}`
       : `Reuse volume ${name} on ${host}, from which the backup was made`,
-    notes: ['it also has what was written there after the backup; a second restore replaces it by the set'],
+    notes: ['this copy includes data written after the backup; a second restore replaces it with the backup'],
     run: [hold, rehome],
     takes: { p50Seconds: 5, p90Seconds: 60 },
   }

@@ -113,7 +113,7 @@ function chooseTarget(
   if (part.how === 'dump' && only && deployed && !deployed[dumper])
     return {
       why: `service ${dumper}, which loads its dump, is not deployed`,
-      help: '`runbook status FILE` says how to bring it back',
+      help: '`runbook status FILE` shows how to restore it',
     }
   const volumeHost = 'host' in located ? [located.host, ...listSuccessorsOf(topology, located.host)] : []
   const preferred = only?.to ? [only.to] : [...volumeHost, ...located.runsOn, part.host, ...eligibleHosts]
@@ -133,7 +133,7 @@ function explainWhyHostMayHideNewerData(facts: Facts, { volume }: Located, host:
     }
   return {
     why: `${host} may still have newer data, but its engine does not list its volumes`,
-    help: `make \`docker volume inspect ${volume.name}\` answer on ${host}, then run the restore again`,
+    help: `make sure that \`docker volume inspect ${volume.name}\` works on ${host}, then run the restore again`,
   }
 }
 

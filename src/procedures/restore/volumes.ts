@@ -336,11 +336,11 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
     })
     if (differences.length === 0 || !(isKept || isSwarmLost)) return []
     const outcomeWithRestoredSwarm = isKept
-      ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec, source.set) ? ', with the kept values' : ''}`
+      ? `the stack is restored with the backup's release; \`runbook apply FILE\` then deploys the playbook's release${hasKeptValues(spec, source.set) ? ', with the kept values' : ''}`
       : "the restore deploys the playbook's release"
     const outcome = isSwarmLost
       ? outcomeWithRestoredSwarm
-      : `it keeps the release that runs; \`runbook rollback --stack ${stack} --to N\` returns to one that \`runbook history FILE --stack ${stack}\` lists`
+      : `the stack keeps its current release; \`runbook rollback --stack ${stack} --to N\` returns to a release that \`runbook history FILE --stack ${stack}\` lists`
     const message = `backup ${backupName} has another release of stack ${stack}: ${differences.join('; ')}`
     return createFinding('RB1447', ['stacks', stack], message, outcome)
   })

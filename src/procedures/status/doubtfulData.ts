@@ -57,7 +57,7 @@ export function checkDataIsWhole(topology: Topology, facts: Facts): readonly Fin
     createFinding(
       COPY_DIFFERS,
       ['backup'],
-      `the restore of ${part} has left out data, a grant or a login`,
+      `the restore of ${part} is missing data, a grant or a login`,
       help,
     ),
   )

@@ -66,14 +66,14 @@ function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts, { member
   const item = 'DTR database'
   const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)), facts)
   if (readDtrMembership(dtrTopology, facts).database === 'no-login')
-    return { item, state: 'degraded', detail: 'has its quorum; logins fail, so members cannot be listed' }
+    return { item, state: 'degraded', detail: 'has a quorum, but logins fail, so replicas cannot be listed' }
   if (cluster === undefined) return { item, state: 'unknown', detail: 'could not tell' }
   if (cluster === null) return { item, state: 'absent', detail: 'no replica answers' }
   if (cluster.code !== undefined) return { item, state: 'degraded', detail: `answers ${cluster.code}` }
   const withoutCopies = cluster.ids.filter(id => cluster.members[id]?.copies === false)
   const notes = [
-    ...(withoutCopies.length > 0 ? [`tables without a copy on ${withoutCopies.join(', ')}`] : []),
-    ...(cluster.even ? ['even number of members'] : []),
+    ...(withoutCopies.length > 0 ? [`some tables have no copy on ${withoutCopies.join(', ')}`] : []),
+    ...(cluster.even ? ['even number of replicas'] : []),
     ...cluster.issues,
   ]
   // DTR keeps reporting a replica as healthy for a while after its host has died, so do not count replicas that are not serving.
@@ -82,7 +82,7 @@ function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts, { member
     return isWanted && report && isMemberHealthy(report) && !isServing
   })
   const healthy = cluster.healthy - unconfirmed.length
-  const detail = [`${healthy} of ${cluster.count} members healthy`, ...notes].join('; ')
+  const detail = [`${healthy} of ${cluster.count} replicas healthy`, ...notes].join('; ')
   const isWell = cluster.whole && !cluster.even && unconfirmed.length === 0
   return { item, state: isWell ? 'ok' : 'degraded', detail }
 }

@@ -79,7 +79,7 @@ function inferFromReplicas(topology: Topology, facts: Facts, membership: DtrMemb
     hasLeader(topology, facts) === false
   if (isOpen === false || (hasFailed && !isReplaced)) return NO_REQUEST_WORKS
   return isOpen && (isReplaced || health.includes(true))
-    ? { state: 'served', detail: 'answers; no pull tried' }
+    ? { state: 'served', detail: 'answers; pull not tested' }
     : { state: 'unknown', detail: 'could not tell' }
 }
 

@@ -46,7 +46,7 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     if (pulled.length > 0) return { ...describeRefusedPushes(name), members }
     const answered = results.filter(isPullFailureSpecificToTest)
     if (answered.some(({ push = 'ok' }) => push === 'ok'))
-      return { state: 'served', detail: 'answers; no pull tried', members }
+      return { state: 'served', detail: 'answers; pull not tested', members }
     if (answered.length > 0) return { ...describeRefusedPushes(name), detail: 'pushes fail', members }
     // A certificate that the test cannot verify does not prove an outage, because real clients may trust a CA that runbook does
     // not.

@@ -72,7 +72,7 @@ export function buildStackStatusRows(topology: Topology, facts: Facts): readonly
         return {
           item,
           state: 'degraded',
-          detail: `${detail}; \`${due.command}\` is due again after a restore`,
+          detail: `${detail}; \`${due.command}\` must run again after a restore`,
         }
       return { item, state: progress.ready ? 'ok' : 'degraded', detail }
     })
@@ -106,8 +106,8 @@ function judgeByClient(
   const result = lookUpClientResult(topology, facts, spec)
   if (!result) return { state: 'unknown' }
   return result.works
-    ? { state: 'served', client: 'works', detail: 'serves its client' }
-    : { state: 'down', client: 'fails', detail: 'its client fails' }
+    ? { state: 'served', client: 'works', detail: 'client check passes' }
+    : { state: 'down', client: 'fails', detail: 'client check fails' }
 }
 
 /** Returns the names of the stacks that fail their `client` check (a test request) although all their tasks are running. */
@@ -145,7 +145,7 @@ export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[
         }
         return topology.docker.hosts.some(mayRun)
           ? { state: 'unknown', detail: 'could not tell' }
-          : { state: 'down', detail: 'no swarm node runs' }
+          : { state: 'down', detail: 'no swarm node is running' }
       }
       const down = services.filter(isServiceDown).map(({ name }) => name)
       const tags = services.flatMap(({ name }) => {
@@ -155,7 +155,10 @@ export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[
       const up = services.filter(one =>
         mayFinish(one.wanted.spec) ? one.progress?.ready : !isServiceDown(one),
       )
-      const observed = { detail: `${up.length} of ${services.length} services run`, runs: tags.join(', ') }
+      const observed = {
+        detail: `${up.length} of ${services.length} services are running`,
+        runs: tags.join(', '),
+      }
       if (down.length === 0) return { ...observed, ...judgeByClient(topology, facts, spec) }
       return { ...observed, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }
     },
@@ -170,7 +173,7 @@ export function listStackProblems(topology: Topology, facts: Facts): readonly Pr
   const constrained = observeStacks(topology, facts).flatMap(checkTemporaryConstraints)
   const failedRequests = (topology.stacks ?? []).flatMap(spec => {
     const { why } = lookUpClientResult(topology, facts, spec) ?? {}
-    return why === undefined ? [] : { text: `the client of stack ${spec.name} fails: ${why}` }
+    return why === undefined ? [] : { text: `the client check of stack ${spec.name} fails: ${why}` }
   })
   return [...unhealthy, ...failedRequests, ...constrained.map(({ message }) => ({ text: message }))]
 }

@@ -70,7 +70,7 @@ export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly
   const ofRestores = uncounted.map((name): StatusRow => ({
     item: `volume ${name}`,
     state: 'degraded',
-    detail: 'was restored, but its service has not shown the data of the backup',
+    detail: 'was restored, but the data was not verified in its service',
   }))
   const ofVolumeHosts = locateVolumes(topology, facts)
     .filter(located => 'copy' in located)

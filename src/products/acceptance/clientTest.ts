@@ -181,7 +181,7 @@ export function buildClientStatusRows(topology: Topology, facts: Facts): readonl
   const pushFailure = explainClientPushFailure(topology, facts)
   const pushSuccess =
     pull.push === undefined
-      ? 'not tried; the login works, and the registry is not read-only'
+      ? 'not tested; the login works, and the registry is not read-only'
       : 'a test layer is accepted'
   const pushRow =
     pushFailure === undefined

@@ -12,7 +12,7 @@ export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): Stat
   const holders = hosts.filter(holdsAddress)
   const unknownHosts = hosts.filter(host => holdsAddress(host) === undefined)
   if (holders.length > 1) {
-    const detail = `${holders.join(' and ')} have the address at once: VRRP (IP protocol 112) does not pass between them`
+    const detail = `${holders.join(' and ')} have the address at the same time: VRRP (IP protocol 112) is blocked between them`
     return { item, state: 'degraded', detail }
   }
   const [host] = holders

@@ -17,7 +17,7 @@ export const configAuthorScript = embedScript('products/balancer/configAuthor.sh
 export const configAuthorFact: Fact<(typeof AUTHORS)[number]> = {
   name: 'loadBalancer.author',
   about:
-    "Who wrote the configuration at args {path}: 'runbook', 'package' if it is as a package has installed it, or 'foreign'.",
+    "Who wrote the configuration at args {path}: 'runbook', 'package' if it is a package's unchanged default, or 'foreign'.",
   scope: 'host',
   probe: createScriptProbe(configAuthorScript, 'runbook-config-author', ['path']),
   parse: ({ code, stdout }) => (code === 0 ? AUTHORS.find(author => author === stdout.trim()) : undefined),

@@ -52,7 +52,7 @@ export function listBalancerEndpoints(topology: Topology): readonly ClientEndpoi
     if (up > 0) return { state: 'served', detail: 'runs', members }
     return running.includes(undefined)
       ? { state: 'unknown', detail: 'could not tell', members }
-      : { state: 'down', detail: 'does not run', members }
+      : { state: 'down', detail: 'is not running', members }
   }
   return [{ name: 'load balancer', judge }]
 }

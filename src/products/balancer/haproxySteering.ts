@@ -9,7 +9,7 @@ export const steeringLoopScript = embedScript('products/balancer/haproxySteering
 
 /** Starts the traffic-steering script, read from stdin, as a background systemd unit with these arguments. Stops any earlier instance. */
 export const startSteeringScript = `set -u
-[ -S ${haproxyPaths.socket} ] || { echo 'no HAProxy of ours runs here' >&2; exit 1; }
+[ -S ${haproxyPaths.socket} ] || { echo 'no HAProxy configured by runbook is running here' >&2; exit 1; }
 systemctl stop ${UNIT}.service 2>/dev/null; systemctl reset-failed ${UNIT}.service 2>/dev/null
 cat > /run/${UNIT}.sh || exit
 systemd-run --quiet --unit=${UNIT} sh /run/${UNIT}.sh "$@"`

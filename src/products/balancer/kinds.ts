@@ -13,7 +13,7 @@ export const balancerStepKinds: readonly KindDoc[] = [
     title: 'Configure the load balancer',
     when: 'The load balancer is not running, its configuration differs from the playbook, or a server has been drained.',
     does: "Validates and installs the new load balancer configuration, then reloads the load balancer. Drained servers are enabled again. With HAProxy, waits until all servers are up. On SELinux hosts, first allows the load balancer's ports.",
-    care: 'A reload cuts no connections. A new configuration that fails validation is not installed, and one that fails to load is replaced by the previous configuration. A switch between HAProxy and NGINX cuts open connections, because the old program is stopped first. If the new program does not start, the old program is started again.',
+    care: 'A reload cuts no connections. A new configuration that fails validation is not installed. If it fails to load, the previous configuration is restored. A switch between HAProxy and NGINX cuts open connections, because the old program is stopped first. If the new program does not start, the old program is started again.',
     mayInterrupt: 'open connections through each load balancer',
   },
   {
@@ -42,15 +42,15 @@ export const balancerStepKinds: readonly KindDoc[] = [
     title: "Wait for open connections to the load balancer's old servers to close",
     when: 'During `runbook migrate`, when a load balancer is switched to other servers.',
     does: 'After a reload, the old load balancer process still serves its open connections. This step gives those connections two minutes to close, then kills the old process.',
-    care: 'Clients still connected through the old process after two minutes must reconnect, including clients of UCP behind the same balancer.',
-    interrupts: 'connections to the old load balancer process that stay open over two minutes',
+    care: 'Clients still connected through the old process after two minutes must reconnect, including clients of UCP behind the same load balancer.',
+    interrupts: 'connections to the old load balancer process that stay open for over two minutes',
   },
   {
     kind: 'loadBalancer.address',
     title: 'Set up the shared IP address on a load balancer',
     when: 'The playbook has `loadBalancer.address`, and keepalived on the host is not configured for it or does not run.',
     does: 'Configures and starts keepalived, which moves the shared IP address to a working load balancer. First checks that no other machine uses that address or its VRRP router ID. keepalived then checks every second that the load balancer is up and reaches its servers.',
-    care: 'The load balancers are configured one at a time, ending with the host that has the shared IP address. A reload does not move the address. keepalived is not started if another machine has the address, or if VRRP traffic between the load balancers is blocked.',
+    care: 'The load balancers are configured one at a time, ending with the host that has the shared IP address. A reload does not move the address. keepalived is not started if another machine has the address. Nor is it started if VRRP traffic between the load balancers is blocked.',
   },
   {
     kind: 'loadBalancer.addressGone',

@@ -15,8 +15,8 @@ export const routeScript = embedScript('products/balancer/ucpRoute.sh')
 export const OBSTACLES = {
   unresolved: 'does not resolve',
   'hosts-file': "is in /etc/hosts, which DTR's containers do not read, and could not be confirmed in DNS",
-  unreachable: 'accepts no connection',
-  unhealthy: 'leads to no healthy manager',
+  unreachable: 'accepts no connections',
+  unhealthy: 'does not reach a healthy manager',
   untrusted: "serves a certificate that is not for this name or not from UCP's CA",
 } as const
 

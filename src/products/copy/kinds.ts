@@ -6,7 +6,7 @@ export const copyKindDocs: readonly KindDoc[] = [
     kind: 'restore.cutOff',
     title: 'Isolate a restored cluster from the original cluster',
     when: "`restore --from` or a drill on spare hosts restores another cluster's backup.",
-    does: "Adds firewall rules that isolate the restored cluster. Its containers can reach only its own hosts and storage, DNS and `copy.mayReach`. The host cannot reach the original cluster's addresses. A test request then verifies the rules.",
+    does: "Adds firewall rules that isolate the restored cluster. Containers can then reach only the restored cluster's hosts and storage, DNS, and the addresses in `copy.mayReach`. The host cannot reach the original cluster's addresses. A test request then verifies the rules.",
     care: `The firewall rules survive a reboot. They stay until the drill wipes the host, or until you run \`${END_CUT_OFF}\` on it.`,
   },
   {

@@ -5,7 +5,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     kind: 'docker.install',
     title: 'Install Docker Engine',
     when: "The playbook names a source for Docker's packages, and a host has no Docker Engine. A plan made without querying the hosts also has this step.",
-    does: "Adds Docker's package repository, unless the host has it, installs the Docker packages that the playbook names in the version of `docker.version`, and enables the Docker service. Never removes other packages, and never replaces an installed Docker Engine.",
+    does: "Adds Docker's package repository if the host does not have it. Installs the Docker packages that the playbook names, in the version set by `docker.version`. Then enables the Docker service. Never removes other packages, and never replaces an installed Docker Engine.",
     care: 'Causes no downtime. A rollback leaves the engine installed, since an idle engine is harmless.',
   },
   {
@@ -13,7 +13,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     title: 'Start Docker Engine and enable it at boot',
     when: 'An engine of the wanted version is already installed.',
     does: 'Enables and starts the Docker service, then waits until the engine responds.',
-    care: 'Causes no downtime: a running engine is left alone. If the host has a replica that DTR no longer lists, `site-rejoin` and --prune also delete that replica in this step, one host at a time.',
+    care: 'Causes no downtime: a running engine is left alone. With `site-rejoin` or --prune, this step also deletes any replica on the host that DTR no longer lists. Such hosts are handled one at a time.',
   },
   {
     kind: 'docker.awake',
@@ -26,7 +26,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     kind: 'docker.upgrade',
     title: 'Upgrade Docker Engine on one host',
     when: 'A host runs an older Docker Engine than the playbook specifies. Managers are upgraded first, then workers, then registry hosts.',
-    does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The packages are fetched first. The host is then drained until the new engine runs, and stays out of the load balancer until its services are healthy again. A DTR host is active again before Docker restarts, and all DTR replicas must be healthy before and after.',
+    does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The packages are downloaded first. The host is then drained until the new engine is running. It stays out of the load balancer until its services are healthy again. A DTR host is made active again before Docker restarts. All DTR replicas must be healthy before and after its upgrade.',
     care: 'Containers on the host are down for several minutes. The engine cannot be downgraded afterwards.',
     interrupts: 'the containers on each host, for several minutes',
     permanent: true,
@@ -36,7 +36,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     kind: 'docker.unlock',
     title: 'Unlock the swarm on a manager',
     when: 'During `runbook recover ucp-locked` or `swarm-locked`, if autolock is on and Docker was restarted on a manager.',
-    does: 'Unlocks a swarm manager with `docker swarm unlock`. The unlock key is read from another running manager. If none is running, the key comes from `unlockKey` in the playbook, or runbook asks you for it.',
+    does: 'Unlocks a swarm manager with `docker swarm unlock`. The unlock key is read from another running manager. If no other manager is running, the key comes from `unlockKey` in the playbook. Without that setting, runbook prompts you for the key.',
     care: 'Causes no downtime. The manager counts towards the quorum again.',
   },
   {
@@ -51,7 +51,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     kind: 'docker.refound',
     title: 'Rebuild the swarm from one manager',
     when: 'During `runbook recover ucp-quorum-loss`, `swarm-quorum-loss` or `dc-loss`, if the swarm has no leader. Runs on the one manager that is kept.',
-    does: 'Re-creates the swarm on one manager with `docker swarm init --force-new-cluster`, if the swarm has no leader. Unless all other managers are unreachable, it first waits 15 seconds for an election. Then creates a temporary network to force a Raft snapshot, so that a restart does not bring the old managers back. If Docker then cannot create overlay networks, it needs a restart. With UCP, the step restarts Docker; on a plain swarm, it asks you to do so.',
+    does: 'Re-creates a swarm that has no leader on one manager, with `docker swarm init --force-new-cluster`. If another manager may still be reachable, the step first waits 15 seconds for an election. Afterwards it forces a Raft snapshot by creating a temporary network. The snapshot keeps a restart from bringing the old managers back. If Docker then cannot create overlay networks, it must be restarted. With UCP, the step restarts Docker itself. Without UCP, it tells you to restart Docker.',
     care: 'Irreversible: the other managers are removed, and each must be wiped before it can rejoin. The swarm may replace the tasks on this manager. Tasks on workers keep running.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md',

@@ -19,7 +19,7 @@ type NodeKeySource = { readonly unlockKey: { readonly secret: string } } | { rea
 export const nodeKeyFact: Fact<{ readonly line: string }> = {
   name: 'docker.nodekey',
   about:
-    "A manager's key file without its encryption, args {unlockKey} or {folder} of a fetched backup: {line}, the digest of the encrypted file and the decrypted one in base64. It is '' if the unlock key does not open the file.",
+    "A manager's key file without its encryption, args {unlockKey} or {folder} of a fetched backup: {line}. line: the digest of the encrypted file, followed by the decrypted file in base64. It is '' if the unlock key does not open the file.",
   secret: true,
   scope: 'host',
   timeoutSeconds: 600,

@@ -18,7 +18,7 @@ export const imageIntegrityFact: Fact<{
 }> = {
   name: 'dtr.images',
   about:
-    "Whether images of a few repositories are complete in the registry's storage, args {registry, port, username, password}: null if nothing listens, else {images: {'repository:tag': true | false}, whole}. whole: there is such an image, and all are complete.",
+    "Whether images of a few repositories are complete in the registry's storage, args {registry, port, username, password}: null if nothing listens, else {images: {'repository:tag': true | false}, whole}. whole: at least one image was checked, and all checked images are complete.",
   scope: 'cluster',
   probe: args => ({
     argv: [

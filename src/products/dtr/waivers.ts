@@ -23,7 +23,7 @@ export interface WaivableCheck {
 export const WAIVABLE_CHECKS: readonly WaivableCheck[] = [
   {
     name: 'dtr.reports',
-    seen: "DTR's health reports are old or oddly worded, yet the replica answers /_ping and its database is connected",
+    seen: "DTR's health reports are outdated or in an unknown format, but the replica answers /_ping and its database is connected",
     replace(check) {
       if (!isFact(check.fact, 'dtr.cluster', 'dtr.member')) return undefined
       const ping = factQuery(pingFact, check.host, { port: getProperty(check.args, 'port') ?? null })
@@ -35,7 +35,7 @@ export const WAIVABLE_CHECKS: readonly WaivableCheck[] = [
   },
   {
     name: 'dtr.version',
-    seen: "DTR runs, but its containers tell no version, so runbook cannot see whether it is the playbook's",
+    seen: 'DTR is running, but its containers report no version, so runbook cannot compare it with the playbook',
     replace({ fact, host, args, is }) {
       const query = factQuery(replicaFact, host)
       const unlabelled = { running: true, version: '' }
@@ -48,7 +48,7 @@ export const WAIVABLE_CHECKS: readonly WaivableCheck[] = [
   },
   {
     name: 'dtr.logins',
-    seen: "Logins work, but DTR does not name UCP's balancer for them, so they may depend on one manager",
+    seen: "Logins work, but DTR does not report that it uses UCP's load balancer for them, so they may depend on one manager",
     needsCommandsDone: true,
     replace(check) {
       const expectsBalancer =

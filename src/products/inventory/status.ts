@@ -13,7 +13,7 @@ function describeFailedSamplePulls(topology: Topology, facts: Facts): string | u
   const { tags = [] } = findImageSample(topology, facts) ?? {}
   const broken = listBrokenTags({ tags })
   if (broken.length === 0) return undefined
-  return `${formatTagShare(broken.length, tags.length)} that were tried cannot be pulled: ${nameSomeTags(broken)}`
+  return `${formatTagShare(broken.length, tags.length)} that were tested cannot be pulled: ${nameSomeTags(broken)}`
 }
 
 /** Returns why the users' own images cannot be pulled. Undefined if they can, or if the playbook accepts it. */
@@ -37,7 +37,7 @@ export function buildImageSamplePullStatusRows(topology: Topology, facts: Facts)
   const triedCount = findImageSample(topology, facts)?.tags?.length
   if (!query || triedCount === undefined) return []
   const allOfThem = formatTagShare(triedCount, triedCount)
-  const detailIfNoneBroken = triedCount === 0 ? 'none found' : `${allOfThem} that were tried can be pulled`
+  const detailIfNoneBroken = triedCount === 0 ? 'none found' : `${allOfThem} that were tested can be pulled`
   const state = explainBrokenImages(topology, facts) === undefined ? 'ok' : 'degraded'
   const detail = describeFailedSamplePulls(topology, facts) ?? detailIfNoneBroken
   return [{ item: SAMPLE_ITEM, host: query.host, state, detail }]

@@ -64,7 +64,7 @@ export const clientFact: Fact<ClientResult> = {
 
 const STORAGE_FULL = 'the storage is full'
 const NO_TEST_IMAGE = 'the test image is not in the storage'
-const ONLY_ANSWERS = 'answers; no member could be asked to try a pull'
+const ONLY_ANSWERS = 'answers; no registry host was available to test a pull'
 const LOGIN_REFUSED = "the playbook's login is refused"
 const UNVERIFIED =
   "the registry's certificate cannot be verified, so no login was sent. Check that the address leads to this registry, and that the certificate's CA is in 'registry.certificates.ca' or installed on the host"
@@ -210,7 +210,7 @@ export function buildPushPullStatusRows(topology: Topology, facts: Facts): reado
     const pushFailure = push === undefined || push === 'ok' ? '' : `; push fails: ${push}`
     if (pull !== 'ok')
       return { ...row, state: 'degraded', detail: `${url}: pull fails: ${pull}${pushFailure}` }
-    if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; no push was tried` }
+    if (push === undefined) return { ...row, state: 'ok', detail: `${url}: answers; push not tested` }
     if (push === 'ok') return { ...row, state: 'ok', detail: `${url}: both work` }
     return { ...row, state: 'degraded', detail: `${url}: pull works${pushFailure}` }
   })

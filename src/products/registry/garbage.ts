@@ -61,7 +61,7 @@ type Garbage = {
 export const garbageFact: Fact<Garbage> = {
   name: 'registry.garbage',
   subject: (_, host) => `the garbage collector's dry run on ${host}`,
-  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer, untagged}: {going, all, digests, manifests}. A real run would delete \`going\` of \`all\` blobs; digests: the first ${MAX_LISTED_BLOBS}. With \`untagged\`, it would also delete that many \`manifests\`, which have no tag.`,
+  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer, untagged}: {going, all, digests, manifests}. going: the number of blobs that a real run would delete. all: the number of all blobs. digests: the first ${MAX_LISTED_BLOBS} digests. manifests: the number of untagged manifests that \`untagged\` would also delete.`,
   scope: 'cluster',
   volatile: true,
   probe(args) {
@@ -167,7 +167,7 @@ export function reportGarbage(topology: Topology, facts: Facts, untagged: boolea
     // The registry may have been removed by `runbook reset`. A garbage collection would start the registry again, so refuse.
     if (isRegistryRemoved(topology, facts)) {
       const message = 'no host has the registry installed, so there is no garbage to collect'
-      const help = '`runbook status FILE` says what to do'
+      const help = '`runbook status FILE` shows what to do'
       return { ...place, code: 'RB1064', severity: 'error', message, help }
     }
     const { registry } = topology

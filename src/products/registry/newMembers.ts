@@ -104,7 +104,7 @@ export function areOldMembersDown(topology: Topology, facts: Facts): boolean {
  * fill a storage that has never been used.
  */
 export function withoutStorageGuard(topology: Topology): Topology {
-  const acceptance = { code: STORAGE_LACKS_OLD_MARKERS, reason: 'a backup is restored into it' }
+  const acceptance = { code: STORAGE_LACKS_OLD_MARKERS, reason: 'a backup is being restored into it' }
   return { ...topology, accepts: [...(topology.accepts ?? []), acceptance] }
 }
 

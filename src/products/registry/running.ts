@@ -27,7 +27,7 @@ export const runningFact: Fact<RunningSettings> = {
   name: 'registry.running',
   subject: (_, host) => `the running registry on ${host}`,
   about:
-    'The settings that the registry on a host has started with, args {secret}: null if none runs that runbook has set up, or {port, scheme, sameSecret, storage}.',
+    'The settings with which the registry on a host was started, args {secret}: {port, scheme, sameSecret, storage}. Null unless a registry that runbook set up is running.',
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', runningScript, 'runbook-registry-running'],

@@ -50,7 +50,7 @@ export const settingsFact: Fact<RegistrySettings> = {
   name: 'registry.settings',
   subject: (_, host) => `the registry's configuration on ${host}`,
   about:
-    'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, externalUrl, redirect, prefix, image, tokenServer}, without secrets; the last five only if it has them. Used only to write a playbook from what runs.',
+    'How the registry on a host is set up: null if there is none, or {version, port, uid, tls, users, driver, storage, mirrorOf, externalUrl, redirect, prefix, image, tokenServer}, without secrets; the last five appear only if they are set. Used only to generate a playbook from a running registry.',
   scope: 'host',
   probe: () => ({ argv: ['sh', '-c', PRINT_SETTINGS, 'runbook-registry-settings'] }),
   parse({ code, stdout }) {

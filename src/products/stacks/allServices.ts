@@ -65,7 +65,7 @@ export const networksFact: Fact<{ readonly [name: string]: NetworkSettings }> = 
   name: 'swarm.networks',
   subject: () => "the swarm's networks",
   about:
-    "The swarm's overlay networks but `ingress`, read on a manager: {name: {driver, internal, attachable, driver_opts, labels, ipam}}; null on a host that is not a manager.",
+    "The swarm's overlay networks except `ingress`, read on a manager: {name: {driver, internal, attachable, driver_opts, labels, ipam}}; null on a host that is not a manager.",
   scope: 'cluster',
   isSettled: answer => answer !== null,
   probe: () => allServicesFact.probe(undefined),

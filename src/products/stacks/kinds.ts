@@ -4,8 +4,8 @@ export const stackStepKinds: readonly KindDoc[] = [
   {
     kind: 'stack.deploy',
     title: 'Deploy a stack',
-    when: 'A service differs from the Compose files, an image tag points to a new image, or a secret, config or registry login has changed. Also if a task has crashed or exited, and no earlier release is still serving.',
-    does: "Copies the Compose files to a manager, with the plan's digests in place of the tags. Records the release in the swarm, creates new secrets and configs under new names, removes old ones that no kept release uses, runs the commands under `beforeRelease`, and then `docker stack deploy`. Starts any tasks that the swarm no longer restarts, and waits until the new tasks run and are healthy. A service that is stuck in a broken release first returns to the release that last ran. For `rollback --stack`, the step deploys the specs of a kept release instead.",
+    when: 'A service differs from the Compose files, an image tag points to a new image, or a secret, config or registry login has changed. The step also runs for a crashed or exited task, unless an earlier release still serves clients.',
+    does: "Deploys a new release of the stack. First copies the Compose files to a manager, with image tags replaced by the plan's digests. Records the release in the swarm. Creates changed secrets and configs under new names, and removes old versions that no kept release uses. Runs the commands under `beforeRelease`, then `docker stack deploy`. Starts any tasks that the swarm no longer restarts. Finally waits until the new tasks are running and healthy. If a service is stuck in a broken release, it first returns to the release that last ran. For `rollback --stack`, the step deploys a kept earlier release instead.",
     care: 'The plan shows which tasks restart, and which services are down meanwhile. A rollback returns each service to the release that last ran, and removes newly added services. It does not undo changes to volumes, or changes made by commands.',
     sources: ['https://docs.docker.com/reference/cli/docker/stack/deploy/'],
   },
@@ -26,7 +26,7 @@ export const stackStepKinds: readonly KindDoc[] = [
   {
     kind: 'stack.pin',
     title: 'Pin services to the node that has their data',
-    when: 'A service keeps data on one node, and its own constraints name no node. That means a volume with `copy` or `dump`, or a single replica with a local volume that is not `disposable`. The step also runs to unpin a service that no longer has such a volume.',
+    when: 'A service keeps data on one node, but its placement constraints name no node. This applies to a service whose volume has `copy` or `dump`. It also applies to a single-replica service whose local volume is not `disposable`. The step also unpins a service that no longer has such a volume.',
     does: 'Adds the constraint `NODE.HOSTNAME==HOST` to the service, or removes it. Deployments and rollbacks keep the constraint.',
     care: 'Restarts no task. While its node is down, a pinned service does not move to another node.',
   },

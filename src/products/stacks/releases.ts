@@ -164,7 +164,7 @@ export function releasesQuery(stack: string, manager: HostName) {
 export const overwrittenVariablesFact: Fact<readonly string[]> = {
   name: 'stack.otherValues',
   about:
-    'Lists the variables whose value differs from the current release, args {stack, values, ifReleased}. A variable under ifReleased counts only if its value was released as an override of the same playbook value, or of an unknown value.',
+    'Lists the variables whose value differs from the current release, args {stack, values, ifReleased}. A variable under ifReleased counts only if the release overrode its playbook value. That playbook value must be unchanged or unknown.',
   scope: 'cluster',
   probe: args => releasesFact.probe(args),
   parse(exit, args) {

@@ -102,7 +102,7 @@ export const tasksFact: Fact<StackTasks> = {
   name: 'stack.tasks',
   subject: describeSubject,
   about:
-    "The progress of a stack's tasks, read on a manager, args {stack, services, isRestart, hasRunBefore}: null on a host that is not a manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: it has failed, or the tasks have run for their `monitor` time. With isRestart, only crashes since a service's last change count. With hasRunBefore, a new service is watched no longer than an updated one.",
+    "The progress of a stack's tasks, read on a manager, args {stack, services, isRestart, hasRunBefore}: null on a host that is not a manager, or {services: {name: {state, ready, wanted, running, finished, older, error, …}}, ready, settled, failure, …}. state: running, finished, starting, failing, crash-looping or unplaceable. ready: all tasks have their service's present spec, and are healthy or have finished. failure: why the last deployment has failed. settled: the deployment has failed, or the tasks have run for their `monitor` time. With isRestart, only crashes since a service's last change count. With hasRunBefore, a new service is watched no longer than an updated one.",
   scope: 'cluster',
   volatile: true,
   flickers: true,
@@ -148,7 +148,7 @@ export const releaseFact: Fact<ReleaseState> = {
   name: 'stack.release',
   subject: describeSubject,
   about:
-    "The state of a stack's last deployment, with the args of `stack.tasks`: {ready, mayRetry, isUnfinished}. mayRetry: deploying the same specs again may help a service, and stops no healthy task. isUnfinished: no run has seen the deployment come up.",
+    "The state of a stack's last deployment, with the args of `stack.tasks`: {ready, mayRetry, isUnfinished}. mayRetry: deploying the same specs again may help a service, and stops no healthy task. isUnfinished: no run has yet seen the deployment succeed.",
   scope: 'cluster',
   flickers: true,
   probe: args => tasksFact.probe(args),
@@ -159,7 +159,7 @@ export const releaseFact: Fact<ReleaseState> = {
 }
 
 const MISSING_SERVICE_VERDICT: Verdict = {
-  ...{ state: 'failing', failure: { reason: 'is not there' }, wanted: 1, finished: 0, restarted: 0 },
+  ...{ state: 'failing', failure: { reason: 'does not exist' }, wanted: 1, finished: 0, restarted: 0 },
   ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, mayNotRecoverAlone: true },
   ...{ isStalled: false, isMoving: false, isJammed: false, mayJam: false },
 }
@@ -321,8 +321,8 @@ export function describeProgress(progress: Progress): string {
   const { state, running, finished = 0, older = 0, restarted = 0, wanted, ready, error } = progress
   if (state === 'finished') return `${finished} of ${wanted} tasks have finished`
   const counts = [
-    `${running + restarted} of ${wanted} tasks run`,
-    ...(restarted > 0 ? [`${restarted} of them restarted and not yet stable`] : []),
+    `${running + restarted} of ${wanted} tasks are running`,
+    ...(restarted > 0 ? [`${restarted} of them restarted and are not yet stable`] : []),
     ...(finished > 0 ? [`${finished} have finished`] : []),
     ...(older > 0 ? [`${older} still run an earlier release`] : []),
   ]

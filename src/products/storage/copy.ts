@@ -94,6 +94,6 @@ export function explainWhyStorageCannotBeCopied(
   target: DirectStorage | undefined,
 ): string | undefined {
   if (!target || old === 'other')
-    return 'hosts can only read folders, NFS exports, and S3 buckets with access keys'
+    return 'the hosts can read only folders, NFS exports, and S3 buckets with access keys'
   return target.kind === 's3' && old === 'bucket' ? 'both storages are buckets' : undefined
 }

@@ -69,7 +69,7 @@ export const storageStepKinds: readonly KindDoc[] = [
     kind: 'storage.leave',
     title: 'Stop using a lost storage',
     when: "The registry's storage has failed, and the playbook names a new storage.",
-    does: 'For the open-source registry, stops the registry on the host and unmounts the lost storage. For DTR, makes it read-only, switches it to the new storage while keeping its tags, and makes it writable again.',
+    does: 'Stops using a storage that was lost. The open-source registry is stopped on the host, and the lost storage is unmounted. DTR is made read-only, switched to the new storage, and made writable again. DTR keeps its tags.',
     care: 'Images that exist only in the old storage can no longer be pulled. Nothing is deleted from the old storage.',
   },
 ]

@@ -82,7 +82,7 @@ function requestService(
 export const objectRequestFact: Fact<{ readonly text: string }> = {
   name: 'swarm.objectRequest',
   about:
-    "The request that a script sends to create a service, network or config from a backup's archive, args {archive, object, pin}: null on a host that is not a manager, or {text}. The text is empty if the object exists, and says why if it cannot be created. It is read just before the script runs, and never stored.",
+    "The request that a script sends to create a service, network or config from a backup's archive, args {archive, object, pin}: null on a host that is not a manager, or {text}. The text is empty if the object exists, and gives the reason if the object cannot be created. It is read just before the script runs, and never stored.",
   scope: 'cluster',
   volatile: true,
   probe(args) {

@@ -114,7 +114,7 @@ export const ucpConfigFact: Fact<Config> = {
   name: 'ucp.config',
   subject: (_, host) => `UCP's settings on ${host}`,
   about:
-    "One section of UCP's configuration, args {port, username, password, section, key}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. With a key, settings has only that one, as null if it is unset or an empty list. podCidr: the address range of the pods, whatever the section.",
+    "One section of UCP's configuration, args {port, username, password, section, key}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. If a key is given, settings contains only that key. Its value is null if it is unset or an empty list. podCidr: the pods' address range, returned for every section.",
   scope: 'cluster',
   isSettled: answer => answer?.login === 'ok',
   costly: true,

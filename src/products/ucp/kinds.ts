@@ -59,7 +59,7 @@ export const ucpStepKinds: readonly KindDoc[] = [
     when: 'The certificate of a running UCP manager is missing names from ucp.sans, and the playbook supplies no certificate of its own.',
     does: "Adds host names to a UCP manager's TLS certificate, and waits until UCP has reissued it. Names that were added by hand (label com.docker.ucp.SANs) are kept. Managers are changed one at a time.",
     care: 'The UCP controller on the manager restarts, which cuts connections to it for a few seconds.',
-    interrupts: 'connections to UCP on each manager, for seconds',
+    interrupts: 'connections to UCP on each manager, for a few seconds',
     sources: ['https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/add-sans-to-cluster.md'],
   },
   {
@@ -67,8 +67,8 @@ export const ucpStepKinds: readonly KindDoc[] = [
     title: 'Replace the TLS certificate on a running UCP manager',
     when: 'The certificate that a manager stores or serves differs from ucp.certificates.',
     does: "Replaces UCP's TLS certificate on one manager at a time, while that manager is out of the load balancer. Restarts ucp-controller and waits until it serves the new certificate. All managers must be healthy. The old certificate files are kept until the next change.",
-    care: "The manager's UCP controller is down for a few seconds. Client bundles may have to be issued again. If the CA changes, the manager at which DTR checks logins is changed last, after `dtr.reconfigure` has pointed DTR to a manager with the new certificate. A rollback restores the old certificate files.",
-    interrupts: 'connections to UCP on each manager, for seconds',
+    care: "The manager's UCP controller is down for a few seconds. Client bundles may have to be issued again. If the CA changes, the manager at which DTR checks logins is changed last. Before that, `dtr.reconfigure` points DTR to a manager that has the new certificate. A rollback restores the old certificate files.",
+    interrupts: 'connections to UCP on each manager, for a few seconds',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
     ],

@@ -90,7 +90,7 @@ export function buildRepairAuthStoreCommand(image: string, managerAddress: Value
 export function buildClearManagerCommand(): Command {
   return {
     argv: ['sh', '-c', CLEAR_MANAGER_SCRIPT, 'runbook-ucp-clear'],
-    deletes: "a host's swarm state and UCP's volumes there",
+    deletes: "a host's swarm state and UCP volumes",
   }
 }
 

@@ -194,7 +194,7 @@ export const SERVERS: Record<Exclude<DatabaseName, 'sqlite'>, Server> = {
   mysql: {
     commands: mysql,
     accounts: listMysqlAccounts('mysql', "set password = 'NEW';"),
-    versions: { majorParts: 2, upgrade: 'The new server converts the files, but skips no LTS version' },
+    versions: { majorParts: 2, upgrade: 'The new server converts the files, but cannot skip an LTS version' },
     commentMark: '--',
     files: [],
     settings: { tests: '-name mysqld-auto.cnf -o -name *.pem' },
@@ -206,7 +206,8 @@ export const SERVERS: Record<Exclude<DatabaseName, 'sqlite'>, Server> = {
     accounts: [MONGODB_ACCOUNT],
     versions: {
       majorParts: 2,
-      upgrade: 'Skip no major version, and run setFeatureCompatibilityVersion after each',
+      upgrade:
+        'Upgrade one major version at a time, and run setFeatureCompatibilityVersion after each upgrade',
     },
     commentMark: '#',
     files: ['WiredTiger'],

@@ -31,7 +31,7 @@ afterEach(() => site.close())
 
 it('a release runs its command once, and the plan, the history and both rollbacks name it', async () => {
   const planned = await plan(' --only shop_web --set tag=2')
-  expect(planned).toContain(`web: before the release, ${IMAGE}:2 runs: migrate`)
+  expect(planned).toContain(`web: before the release, a container of ${IMAGE}:2 runs: migrate`)
   expect(planned).not.toContain('nothing is irreversible')
   expect((await release('2')).code).toBe(0)
   expect([getImage(), countStarts()]).toEqual([`${IMAGE}:2`, 2])

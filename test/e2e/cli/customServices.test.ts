@@ -245,7 +245,7 @@ describe('a declared service', () => {
     onTestFinished(site.close)
     const { code, text } = await site.type('runbook apply site.yml --dry-run --set size=2')
     expect([code, ...[...asked].sort()]).toEqual([0, 'kv-get', 'kv-health', 'kv-leads'])
-    expect(text).toMatch(/hands over by:? sh -c kv-resign.*\$ sh -c kv-health.*\$ sh -c kv-leads/)
+    expect(text).toMatch(/hands over with:? sh -c kv-resign.*\$ sh -c kv-health.*\$ sh -c kv-leads/)
   })
 })
 

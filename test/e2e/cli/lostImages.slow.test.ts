@@ -95,7 +95,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     loseLayers(site, ['team/app:2'])
     const status = await site.type('runbook status minimal.yml --verbose')
     expect(status.text).toContain(
-      '1 of 3 tags that were tried cannot be pulled: team/app:2 (a layer is missing)',
+      '1 of 3 tags that were tested cannot be pulled: team/app:2 (a layer is missing)',
     )
     expect(status.text).not.toMatch(/DTR healthy/)
     expect(status).toMatchObject({

@@ -124,6 +124,6 @@ it('starts no such service in a copy', async () => {
   writeFileSync(join(site.folder, 'copy.yml'), copy)
   site.simulation.hosts['n1'] = createBareHost('n1', '198.51.101.11', { engine: '26.1.5' })
   const { text } = await succeed(site, 'runbook restore copy.yml --from site.yml --yes-name copy')
-  expect(text).toContain("service tools_proxy (a copy must not do the original cluster's work)")
+  expect(text).toContain("service tools_proxy (a restored copy must not do the original cluster's work)")
   expect([findSpec('proxy'), getNewSwarm().configs]).toEqual([undefined, { routes: 'a: b' }])
 })

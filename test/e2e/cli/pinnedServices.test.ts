@@ -34,7 +34,7 @@ afterEach(() => site.close())
 
 it('waits for its node, and comes back with its data', async () => {
   powerOff(site.simulation, 'w1')
-  expect((await run('status FILE')).text).toContain('0 of 1 tasks run')
+  expect((await run('status FILE')).text).toContain('0 of 1 tasks are running')
   powerOn(site.simulation, 'w1')
   expect(listRows(site.simulation, 'shop_orders')).toEqual(['tea'])
 })

@@ -365,7 +365,7 @@ describe('a host whose distribution has an old restic', () => {
       `/mnt/restic, program: { url: 'https://example.com/restic.bz2', sha256: ${SHA256} },`,
     )
     editPlaybook(site, 'backup:\n', 'bundle: bundle\nbackup:\n')
-    expect(await type('backup create', 12)).toContain('the bundle does not contain it')
+    expect(await type('backup create', 12)).toContain('the bundle does not contain restic')
     editPlaybook(site, 'bundle: bundle\n', '')
     expect(await type('backup create')).toContain('Install restic, from https://example.com/restic.bz2')
   })

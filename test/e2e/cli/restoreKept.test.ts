@@ -53,7 +53,7 @@ it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swar
   site.reinstall(['m1', 'w1'])
   isJoinBroken = command === 'resume'
   expect(await type(isJoinBroken ? 15 : 0, 'restore site.yml')).toMatch(
-    /comes back with the backup's release; `runbook apply site.yml` then deploys the playbook's, with the kept values/,
+    /is restored with the backup's release; `runbook apply site.yml` then deploys the playbook's release, with the kept values/,
   )
   isJoinBroken = false
   await type(0, 'resume')

@@ -60,7 +60,7 @@ describe('restore', () => {
     const { code, text, next } = await site.type('runbook restore dtr-ha.yml')
     const question = text.slice(0, text.search(/run \S+ begins/))
     expect(text).toMatch(/^Restore of backup good, .* comes back: the swarm .*; UCP's users/)
-    expect(text).toMatch(/replaced: what is left of the lost UCP.* unchanged: DTR's repositories/)
+    expect(text).toMatch(/replaced: the leftovers of the lost UCP.* unchanged: DTR's repositories/)
     expect(text).toContain('not in the backup: the images (snapshots of the filer)')
     expect(text).not.toContain('sha256')
     expect(question).not.toContain('Checks during the run')

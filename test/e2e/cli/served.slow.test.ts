@@ -65,7 +65,9 @@ it('is down, and fails a release and its rollback, while the client fails', asyn
   onTestFinished(forgetSetValues)
   const site = await openShop()
   editPlaybook(site, "'true'", "'false'")
-  expect(await read(site, 'status site.yml')).toMatch(/^site: DOWN.*client of stack shop fails: exit code 1/)
+  expect(await read(site, 'status site.yml')).toMatch(
+    /^site: DOWN.*client check of stack shop fails: exit code 1/,
+  )
   expect((await site.type('runbook apply site.yml --only shop --set tag=2 --yes')).code).toBe(15)
   expect((await site.type('runbook rollback site.yml --stack shop --yes')).code).toBe(15)
 })
@@ -111,7 +113,7 @@ it('migrates restored data again, once', async () => {
   const site = await openShop()
   await succeed(site, 'runbook apply site.yml --only shop --set tag=2 --yes')
   expect(await read(site, 'restore site.yml --volume orders --yes-name site')).toContain(
-    'due again: `bin/migrate`',
+    'must run again: `bin/migrate`',
   )
   expect(await read(site, 'repair site.yml --yes')).toMatch(/the command of shop_web: bin\/migrate.*site: ok/)
   await succeed(site, 'runbook plan site.yml --detailed-exitcode')

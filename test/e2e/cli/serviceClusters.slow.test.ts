@@ -115,7 +115,7 @@ describe('the client of a service', () => {
     const { type, client, getSetting, events } = await openSite('')
     client.refuses = host => getSetting(host) === '2'
     expect(await type('apply --yes --set size=2', 15)).toContain('a client gets no answer through n2')
-    expect(await type('apply --yes --set size=2', 12)).toContain('n2 serves no client')
+    expect(await type('apply --yes --set size=2', 12)).toContain('n2 does not answer clients')
     expect(FIRST_THREE.map(getSetting)).toEqual(['1', '2', '1'])
     await type('apply --yes --set size=1', 0)
     expect(events).toEqual(['restart@n2', 'restart@n2'])
@@ -174,7 +174,7 @@ describe('the client of a service', () => {
     expect((await typeLine('runbook resume')).code).toBe(0)
     expect(await type('apply --yes', 0)).toContain('0 changes')
     await type('apply --yes --set size=2', 0)
-    expect(await type('status --set size=2', 18)).not.toContain('serves no client')
+    expect(await type('status --set size=2', 18)).not.toContain('does not answer clients')
   })
 })
 

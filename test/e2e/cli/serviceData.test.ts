@@ -58,7 +58,7 @@ describe('the data of a declared service, without Docker', () => {
     expect((await type('restore --dry-run')).text).toContain('comes back: nothing')
     empty('e2')
     const { text } = await type('restore --dry-run')
-    expect(text).toContain('what e1 has now is set aside as /var/lib/kv.before-TIME')
+    expect(text).toContain('the current data on e1 is set aside as /var/lib/kv.before-TIME')
     expect(text).toMatch(/Start kv with the restored data.*kv service/)
     expect(await type('restore --yes-name site')).toMatchObject({ code: 0 })
     expect(keys).toEqual(['old'])
@@ -78,8 +78,8 @@ describe('the data of a declared service, without Docker', () => {
   it('is said to be deleted if a dump is loaded into the running service', async () => {
     const { type } = await openBackedUp('{ dump: kv-dump, load: kv-load }')
     const { text } = await type('restore --service kv --dry-run')
-    expect(text).toContain('deletes: the data that kv has now')
-    expect(text).toContain('replaced: the data that kv has now')
+    expect(text).toContain('deletes: the current data of kv')
+    expect(text).toContain('replaced: the current data of kv')
     expect(text).not.toContain('nothing is irreversible')
   })
 

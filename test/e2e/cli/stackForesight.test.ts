@@ -78,7 +78,7 @@ it('says that a service is away if no node meets its new constraint, also with s
     shop: `{ web: { image: web, deploy: { placement: { constraints: [node.role == ${role}] }, update_config: { order: start-first } } } }`,
   })
   expect(await planChange(shop('worker'), shop('manager'))).toContain(
-    'those on nodes that no longer fit may all stop at once',
+    'all tasks on nodes that no longer match may stop at once',
   )
   expect(await planChange(shop('worker'), shop('none'))).toContain('the service is down meanwhile')
 })

@@ -228,7 +228,7 @@ it('the plan of a release that has failed before says how many healthy tasks it 
   await type('apply pipe.yml --yes --set web=bad')
   await succeed('rollback --yes')
   const text = await succeed('plan pipe.yml --set web=bad')
-  expect(text).toContain('healthy tasks: 1 fewer meanwhile, and 2 or more fewer if the new ones fail')
+  expect(text).toContain('healthy tasks drop by 1 meanwhile, and by 2 or more if the new tasks fail')
   expect(text).toMatch(
     /release 2 of stack shop had the same specs, and failed.*web drops from 3 healthy tasks to 2 or 1/,
   )

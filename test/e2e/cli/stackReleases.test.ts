@@ -163,7 +163,7 @@ it('status names logs and rollback after the first crash of a release, and its c
   hasCrashed = true
   const { text, next } = await site.type('runbook status days.yml')
   expect(text).toMatch(
-    /The swarm reports that the tasks are running.* 1 of 1 tasks run, 1 of them restarted.*`runbook logs shop_web days.yml`/,
+    /The swarm reports that the tasks are running.* 1 of 1 tasks are running, 1 of them restarted.*`runbook logs shop_web days.yml`/,
   )
   expect(next).toEqual(['runbook rollback --stack shop -f days.yml'])
 })
@@ -215,7 +215,9 @@ it('a server that has ended is not healthy, and apply starts it', async () => {
   await deploy(SERVER)
   endTasksOnNode(getSwarm()?.stacks ?? {}, Object.keys(getSwarm()?.nodes ?? {})[0] ?? '')
   const { text } = await site.type('runbook status days.yml --verbose')
-  expect(text).toContain('degraded service shop_web 1 of 2 tasks run (its task ended with exit code 0)')
+  expect(text).toContain(
+    'degraded service shop_web 1 of 2 tasks are running (its task ended with exit code 0)',
+  )
   await release('good')
   expect(listRunning()).toBe('good good')
 })
@@ -224,7 +226,7 @@ it('a backup forecasts a server that the swarm does not restart, and starts it',
   await deploy(SERVER)
   const { code, text } = await site.type('runbook backup create days.yml --yes')
   expect(code, text).toBe(0)
-  expect(text).toContain('the swarm may not restart service web of stack shop after the engine on m1 stops')
+  expect(text).toContain('the swarm might not restart service web of stack shop after the engine on m1 stops')
   expect(listRunning()).toBe('good good')
 })
 

@@ -70,7 +70,7 @@ describe('the life of a stack', () => {
 
   it('a registry that gives no digest is not "no changes", and nothing is deployed', async () => {
     site.simulation.shared['images'] = { 'nginx:1.27-alpine': 'missing' }
-    expect(await plan()).toMatch(/RB1312.*web: could not tell whether its tag has moved/)
+    expect(await plan()).toMatch(/RB1312.*web: could not tell whether its tag points to a new image/)
     const { code, text } = await site.type('runbook apply stack.yml --yes')
     site.simulation.shared['images'] = {}
     expect(code).toBe(15)
@@ -170,7 +170,7 @@ describe('the life of a stack', () => {
     write('token', TOKENS[0])
     const { code, text } = await site.type('runbook restore stack.yml --verbose')
     expect(code, text).toBe(0)
-    expect(text).toContain('its services come back with the swarm')
+    expect(text).toContain('services are restored with the swarm')
     expect(await plan()).toContain('no changes')
   })
 

@@ -99,6 +99,6 @@ describe('the reboot of a selected worker', () => {
 
   it('only warns if no manager sees a leader', async () => {
     const { run } = await openSwarm('m1', 'm2')
-    expect(await run('apply site.yml --only w1 --dry-run')).toContain('warning[RB1253] no manager has told')
+    expect(await run('apply site.yml --only w1 --dry-run')).toContain('warning[RB1253] no manager reported')
   })
 })

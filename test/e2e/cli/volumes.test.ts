@@ -526,7 +526,7 @@ describe('a backup', () => {
     editPlaybook(site, ...WITH_STOP)
     const { code, text } = await run('backup create FILE --yes')
     expect([code, isRunning('shop_web')], text).toEqual([15, true])
-    expect(text).toContain('until the store has volume shop_orders, volume shop_uploads')
+    expect(text).toContain('until the backup store has volume shop_orders, volume shop_uploads')
     expect(text).not.toContain('RB1472')
     isFailing = false
     await succeed('resume')
@@ -632,7 +632,7 @@ describe('a restore', () => {
       expect([...seen]).toEqual([ROWS.length + 1])
       expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
       expect(getService('shop_db')?.spec.TaskTemplate.ContainerSpec.Image).toContain('postgres:17')
-      expect(text.includes("comes back with the backup's release")).toBe(hosts !== 'w1')
+      expect(text.includes("is restored with the backup's release")).toBe(hosts !== 'w1')
     },
   )
 
@@ -705,7 +705,7 @@ describe('a restore', () => {
       expect.stringContaining('--volume shop_orders,shop_log'),
     ])
     expect(await succeed('restore FILE --volume shop_orders,shop_log --to w2')).toContain(
-      'is left behind: the old volume shop_orders on w1, with all that was written since the backup',
+      'is left behind: the old volume shop_orders on w1, with all data written since the backup',
     )
     expect([listOrders(), listRows(site.simulation, 'shop_log')]).toEqual([ROWS, ['entry']])
   })
@@ -837,7 +837,7 @@ it('is at risk after a restore whose count has failed, until a backup has measur
   )
   isEmptying = true
   expect((await run('restore FILE --volume orders')).code).toBe(15)
-  expect((await run('status FILE')).text).toMatch(/AT RISK.*its service has not shown the data/)
+  expect((await run('status FILE')).text).toMatch(/AT RISK.*the data was not verified in its service/)
   addRows(site.simulation, 'shop_orders', ROWS)
   await succeed('backup create FILE --yes')
   await succeed('status FILE')
@@ -915,7 +915,7 @@ describe('data outside of its volume', () => {
     addToPlaybook('accept: [{ code: RB1451, reason: only a cache }]\n')
     scripts.length = 0
     expect(await succeed('restore FILE --volume orders')).toContain(
-      'what shop_db has written to /pg on w1 is set aside',
+      'the data of shop_db in /pg on w1 is set aside',
     )
     expect(scripts.filter(name => /^(aside|hold)@/.test(name)).slice(0, 2)).toEqual(['aside@w1', 'hold@m1'])
     editPlaybook(site, /accept: .*/, '')

@@ -93,7 +93,7 @@ steps:
     [
       one('forEach: [ops, Ops], user: { name: "${{ item }}" }'),
       [
-        "toy.yml:6:17 RB0902 the earlier step 'Account ops' gets the same id, because only letters and digits count; give it a name of its own",
+        "toy.yml:6:17 RB0902 the earlier step 'Account ops' gets the same id, because only letters and digits count; give the step a unique name",
       ],
     ],
     [

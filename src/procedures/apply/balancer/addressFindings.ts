@@ -86,7 +86,8 @@ function reportAddressConflictsOnHost(
   const author = lookUpAnswer(configAuthorQuery(host, keepalivedPaths.config), facts)
   if (config?.ours === false && author !== 'package') {
     const message = `keepalived on ${host} has a configuration that runbook has not written, and all of it would be replaced`
-    const help = `move its addresses to other hosts. To replace it, add: accept: [{ code: RB0637, reason: WHY }]`
+    const help =
+      "move keepalived's addresses to other hosts. To replace its configuration, add: accept: [{ code: RB0637, reason: WHY }]"
     findings.push(createFinding('RB0637', path, message, help))
   }
   return findings.map(finding => ({ ...finding, host }))

@@ -99,7 +99,7 @@ function checkRegistryKeepsClients(topology: Topology, spec: ManagedSpec, facts:
     const nginxPools = lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams ?? {}
     const migratedHosts = nginxPools[MIGRATED_POOL] ?? Object.keys(haproxyPools[MIGRATED_POOL] ?? {}).sort()
     if (migratedHosts.length > 0 && !spec.dtr?.servedBy) {
-      const message = `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`
+      const message = `clients were migrated from DTR to the open-source registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which does not have the images pushed since then`
       const help =
         'to stay on the open-source registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate back FILE --to NEW`'
       return [createFinding('RB1061', ['loadBalancer', 'dtr'], message, help, host)]

@@ -112,7 +112,7 @@ function buildBackupBeforeUpgradeSteps(
 ): readonly Step[] {
   const { playbook, ucp, backup: spec } = topology
   if (!playbook || !ucp || !spec) return []
-  const where = 'in the storage of the registry, which an upgrade leaves as it is'
+  const where = "in the registry's storage, which an upgrade does not change"
   const withoutImageCopy =
     (spec.images?.kind ?? 'copy') === 'copy'
       ? { ...spec, images: { kind: 'elsewhere', where } as const }

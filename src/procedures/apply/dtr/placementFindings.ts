@@ -22,7 +22,7 @@ export function checkRegistryOnUnlistedNodes(observed: ObservedDtr): readonly Fi
   if (unlistedNodes.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
   const message = `DTR may already run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not list, so apply would install a second, empty DTR`
   const help =
-    'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If those hosts are gone for good, `runbook repair FILE` declares them lost and uses the new hosts, and so does `absent: { nodes: [...] }`. If no registry is left on them, run docker network rm dtr-ol on a manager'
+    'in the playbook, replace one new replica with an existing replica and its host, so that the others can join through it. A second apply can then replace it. If the old hosts are permanently lost, `runbook repair FILE` declares them lost and uses the new hosts. So does `absent: { nodes: [...] }`. If no registry is left on them, run docker network rm dtr-ol on a manager'
   return [createFinding('RB0888', ['dtr', 'replicas'], message, help)]
 }
 

@@ -16,7 +16,7 @@ export function checkDtrUpgrade(observed: ObservedDtr): readonly Finding[] {
   if (upgradePath.kind === 'downgrade') {
     const newest = membership.newest ?? from
     const description = membership.hasMixedVersions
-      ? `an upgrade of the registry from DTR ${from} to ${newest} stopped half way`
+      ? `an upgrade of the registry from DTR ${from} to ${newest} was interrupted`
       : `the registry is DTR ${from}`
     const message = `${description}, the playbook says ${to}`
     const help = `your checkout may be out of date: run \`git pull\`, or write ${newest} or later`

@@ -192,7 +192,7 @@ function collectGarbageStep(
     needs: [],
     // All registry hosts must be read-only, or the garbage collector could delete the layers of a running push.
     requires: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),
-    run: [{ exec: { ...exec, deletes: `${garbage} names` }, timeoutSeconds: LIMIT_SECONDS }],
+    run: [{ exec: { ...exec, deletes: garbage }, timeoutSeconds: LIMIT_SECONDS }],
     goal: [],
     opaque: true,
     withinSeconds: 0,

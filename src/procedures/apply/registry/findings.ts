@@ -106,15 +106,15 @@ function describeInterruptions(
   const former = listFormerMembersServingAlone(topology, facts)
   if (last === undefined && former.length > 0)
     return [
-      `clients are switched from ${former.join(', ')} to the new members: pushes and pulls may fail while the first one starts, about ${RESTART_SECONDS} s. To avoid that, keep ${former[0]} for one more apply`,
+      `clients are switched from ${former.join(', ')} to the new registry hosts: pushes and pulls may fail while the first host starts, for about ${RESTART_SECONDS} s. To avoid that, keep ${former[0]} for one more apply`,
     ]
   if (last === undefined) return []
   const duration = `about ${serving.length * RESTART_SECONDS} s`
   if (order.length === 1)
-    return [`${last.host} is the only member: pushes and pulls fail while it restarts, ${duration}`]
+    return [`${last.host} is the only registry host: pushes and pulls fail while it restarts, ${duration}`]
   if (topology.loadBalancer?.registry === undefined)
     return [
-      `no balancer of the playbook takes members out: requests to a member fail while it restarts, ${duration} in all`,
+      `no load balancer in the playbook drains the registry hosts: requests to a host fail while it restarts, ${duration} in total`,
     ]
   const first = order.find(({ state }) => state !== 'done')?.host ?? last.host
   const incompatible = serving.filter(member => hasIncompatibleSettings(spec, member))
@@ -126,11 +126,11 @@ function describeInterruptions(
   const messages: string[] = []
   if (oldScheme)
     messages.push(
-      `clients must change from ${oldScheme} to ${getUrlScheme(spec)} ${when}: from then on every push and pull by ${oldScheme} fails`,
+      `clients must change from ${oldScheme} to ${getUrlScheme(spec)} ${when}: after that, every push and pull over ${oldScheme} fails`,
     )
   if (incompatible.some(member => member.hasOldSecret))
     messages.push(
-      `the secret changes: all clients are switched ${when}; pushes under way are refused once, for up to ${duration}, and pulls go on`,
+      `the registry's secret changes: all clients are switched ${when}. For up to ${duration}, running pushes are refused once; pulls continue`,
     )
   if (
     incompatible.some(member => member.oldStorage !== undefined) &&
@@ -149,7 +149,7 @@ function describeInterruptions(
     )
   if (users && serving.some(({ host }) => lookUpAnswer(buildUsersMatchCheck(host, users), facts) === 'other'))
     messages.push(
-      `users change: for ${duration} a new, changed or removed login works on some members only; other logins notice nothing`,
+      `the users change: for ${duration}, a new, changed or removed login works only on some registry hosts; other logins are not affected`,
     )
   return messages
 }

@@ -17,7 +17,7 @@ export function listRegistryMembers(topology: Topology, facts: Facts): readonly 
   return spec.hosts.flatMap(host =>
     foundations.map(livesOn => ({
       host,
-      group: { name: "the registry's members" },
+      group: { name: 'the registry hosts' },
       livesOn,
       running: { ...registryMemberQuery(spec, host), is: { serves: true } },
       inService: buildInServiceChecks(topology, facts, host, ['registry']),

@@ -98,11 +98,11 @@ function checkMove({ host, target }: Move, facts: Facts): readonly Finding[] {
   if (refusals.length > 0) return refusals
   const extraTagCount = comparison?.unreadable === undefined ? (comparison?.extra ?? 0) : 0
   const messages = [
-    'the images move: every push is refused from the last copy until the switch, and none that was acknowledged stays behind',
+    'the images are moved: pushes are refused from the final copy until the switch; no completed push is lost',
   ]
   if (extraTagCount > 0)
     messages.push(
-      `the new storage has tags that the old one lacks (${extraTagCount}): clients will see them after the switch`,
+      `the new storage has tags that are not in the old storage (${extraTagCount}): clients will see them after the switch`,
     )
   return messages.map(message => createFinding('RB1058', ['storage'], message))
 }

@@ -100,7 +100,8 @@ export function planBeforeRelease(
       ...(startedFirst.length > 0 ? [`first starts ${startedFirst.join(', ')}`] : []),
       ...(changedFirst.length > 0 ? [`first updates ${changedFirst.join(', ')}`] : []),
       ...due.map(
-        ({ service, text }) => `${service.name}: before the release, ${service.image} runs: ${text}`,
+        ({ service, text }) =>
+          `${service.name}: before the release, a container of ${service.image} runs: ${text}`,
       ),
       ...doubts,
     ],

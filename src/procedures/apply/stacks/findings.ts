@@ -121,7 +121,7 @@ function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[
   const revertedOverrides = checkRevertedOverrides(written, declared, releases)
   const failed = findIdenticalFailedRelease(stack)
   if (!failed) return revertedOverrides
-  const outcome = failed.reason ? `failed (${failed.reason})` : 'did not come up'
+  const outcome = failed.reason ? `failed (${failed.reason})` : 'failed to start'
   const risks = changed.map(describeRiskOfRepeatedFailure).join('')
   const message = `release ${failed.number} of stack ${spec.name} had the same specs, and ${outcome}${risks}`
   const help = 'continue only if the cause is fixed'

@@ -18,7 +18,9 @@ export function describeDeployment(stack: StackObservation, isPruning: boolean):
   if (objects.length > 0) lines.push(`creates ${objects.join(', ')}`)
   if (live?.missing.includes(receipt) && (hasLogins || lines.length === 0))
     lines.push(
-      hasLogins ? "gives the swarm the playbook's logins" : 'notes that this playbook deploys the stack',
+      hasLogins
+        ? "stores the playbook's registry logins in the swarm"
+        : 'records that this playbook deploys the stack',
     )
   const jobs = services.filter(({ wanted, difference }) => difference && isJob(wanted.spec))
   return lines.length === 0 ? [] : [...lines, ...jobs.map(({ name }) => `${name}: the job runs again`)]
@@ -33,7 +35,7 @@ export function describeServices(services: readonly ServiceObservation[]): reado
   ]
 }
 
-const MAY_DIP = '  healthy tasks: may be fewer meanwhile'
+const MAY_DIP = '  fewer tasks may be healthy meanwhile'
 
 function describeRunningUpdate({ name, progress }: ServiceObservation): readonly string[] {
   return progress?.isMoving ? [`${name}: the swarm has not finished its last update`, MAY_DIP] : []
@@ -49,16 +51,13 @@ function describeDropInHealthyTasks(service: ServiceObservation): readonly strin
   const { wanted, difference, progress, isEvicting } = service
   const { spec } = wanted
   if (!difference || difference.restarts === false || difference.away || isJob(spec)) return []
-  if (isEvicting) return ['  healthy tasks: those on nodes that no longer fit may all stop at once']
+  if (isEvicting) return ['  all tasks on nodes that no longer match may stop at once']
   const { atOnce } = difference
   if (!startsFirst(spec))
-    return [
-      `  healthy tasks: ${atOnce} fewer meanwhile, and ${2 * atOnce} or more fewer if the new ones fail`,
-    ]
-  if (!hasHealthCheck(spec))
-    return ['  healthy tasks: fewer if the new ones fail, since no health check keeps the old ones running']
+    return [`  healthy tasks drop by ${atOnce} meanwhile, and by ${2 * atOnce} or more if the new tasks fail`]
+  if (!hasHealthCheck(spec)) return ['  has no health check, so old tasks stop even if the new tasks fail']
   return progress?.ready === false && mayRunOutOfPlaces(spec)
-    ? ['  healthy tasks: fewer if those of the last update take the spare places']
+    ? ["  fewer tasks are healthy if the last update's tasks use up the free slots"]
     : []
 }
 
@@ -89,10 +88,13 @@ export function describeService(service: ServiceObservation): readonly string[] 
       ...difference.changes.map(change => `  ${change.name}: ${shortenOldDigest(change.text)}`),
       ...describeDropInHealthyTasks(service),
     ]
-  if (isUntold) return [`${name}: could not tell whether its tag has moved`]
+  if (isUntold) return [`${name}: could not tell whether its tag points to a new image`]
   if (progress?.ready !== false || progress.isMoving) return []
-  if (progress.older) return [`${name}: its unfinished update goes on, and replaces its older tasks`, MAY_DIP]
-  const problem = progress.isAbandoned ? 'its ended tasks start again' : 'not all its tasks run'
+  if (progress.older)
+    return [`${name}: its unfinished update continues, and replaces its older tasks`, MAY_DIP]
+  const problem = progress.isAbandoned
+    ? 'its stopped tasks are started again'
+    : 'some of its tasks are not running'
   return [`${name}: unchanged, but ${problem}`]
 }
 
@@ -103,7 +105,7 @@ export function describeUnfinishedRelease(services: readonly ServiceObservation[
   const stalled = services.filter(({ progress }) => progress?.isStalled)
   return [
     ...stalled.map(
-      ({ name }) => `${name}: its new tasks are not healthy, and those of the release before still serve`,
+      ({ name }) => `${name}: its new tasks are not healthy, and the previous release still serves clients`,
     ),
     ...services.flatMap(describeRunningUpdate),
     'an earlier run has deployed these specs, so this step deploys nothing and stops no task',

@@ -24,8 +24,8 @@ export function checkIgnoredChanges(
       return keys.length > 0 ? createFinding('RB1324', path, message, help) : []
     }),
     ...Object.entries(declared.volumes).flatMap(([name, driverHash]) => {
-      const message = `volume ${name} gets another driver or other driver_opts, but a node that has the volume keeps the old ones`
-      const help = 'give the volume a new `name`, and copy its data if the new one lies elsewhere'
+      const message = `volume ${name} gets another driver or other driver_opts, but nodes that already have the volume keep the old settings`
+      const help = 'give the volume a new `name`, and copy its data if the new volume is stored elsewhere'
       const liveDriverHash = getOwn(live?.volumes ?? {}, name) ?? driverHash
       return liveDriverHash === driverHash
         ? []

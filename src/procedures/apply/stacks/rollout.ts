@@ -144,7 +144,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     ...(skipsRelease
       ? describeLastGoodImages(services, rollout.releases ?? [])
       : services.flatMap(describeUndo)),
-    ...(restartsInUndo ? ['healthy tasks: fewer while those of the release are replaced'] : []),
+    ...(restartsInUndo ? ["fewer tasks are healthy while the release's tasks are replaced"] : []),
     ...services
       .filter(wouldMoveAwayFromItsVolume)
       .map(({ name }) => `${name}: gets its earlier placement, and may start on a node without its volume`),

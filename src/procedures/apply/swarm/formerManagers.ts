@@ -48,7 +48,7 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   )
   if (former.length === 0) return []
   const section = getClusterSectionName(topology)
-  const message = `none of the playbook's managers is in charge of a swarm, but a swarm is still managed by ${former.join(', ')}`
+  const message = `none of the playbook's managers manages a swarm, but a swarm is still managed by ${former.join(', ')}`
   const help = `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`
   return [createFinding('RB1210', [section, 'managers'], message, help)]
 }

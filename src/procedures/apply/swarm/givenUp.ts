@@ -41,7 +41,7 @@ export function listRowsForRemovedManagersStillRunning(
 export function checkNoRemovedManagerStillRuns(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = listRemovedManagersStillRunning(topology, facts).join(', ')
   if (hosts === '') return []
-  const message = `the old state of this swarm still runs on ${hosts}. Anything that clients write there is missing in this swarm`
+  const message = `the old state of this swarm still runs on ${hosts}. Anything that clients write there is missing from this swarm`
   const help = `if that state may be discarded, run docker swarm leave --force on ${hosts}`
   return [createFinding(OLD_SWARM_STILL_RUNS, ['hosts'], message, help)]
 }

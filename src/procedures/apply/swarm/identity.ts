@@ -73,7 +73,7 @@ export function checkManagerAddresses(
     const help =
       spec.managers.length === 1
         ? `keep ${advertised} on the host: the only manager cannot leave and join again`
-        : `if ${host} keeps ${advertised} too, accept RB0826; else move it from ${getClusterSectionName(topology)}.managers to absent.nodes, apply, move it back and apply again: it then joins as ${address}`
+        : `if ${host} keeps ${advertised} too, accept RB0826. Otherwise move the host from ${getClusterSectionName(topology)}.managers to absent.nodes and apply. Then move it back and apply again, so that it joins as ${address}`
     return [{ code: 'RB0826', severity, message, path: ['hosts', host, 'address'], host, help }]
   })
 }

@@ -136,7 +136,7 @@ export const CANCEL_JOIN_SCRIPT = `root=$(docker info --format '{{.DockerRootDir
 case $(docker info --format '{{.Swarm.LocalNodeState}}|{{.Swarm.NodeID}}') in
 'pending|' | 'error|')
   [ ! -e "$root/swarm/certificates/swarm-node.crt" ] ||
-    { echo 'runbook: this host was let into a swarm before: see whose it is' >&2; exit 3; }
+    { echo 'runbook: this host has already joined a swarm: check which swarm it is in' >&2; exit 3; }
   exec docker swarm leave --force ;;
 esac`
 

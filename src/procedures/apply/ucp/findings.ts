@@ -160,8 +160,8 @@ function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] 
       ? `the UCP installer is running on ${host}`
       : `a container 'ucp' is left over on ${host} (${state})`
     const help = running
-      ? `wait for it, or look at it with: docker logs ucp`
-      : `see what it did with docker logs ucp, then remove it: docker rm ucp`
+      ? 'wait for the installer, or read its log with: docker logs ucp'
+      : 'read its log with docker logs ucp, then remove it: docker rm ucp'
     return [createFinding('RB0842', ['ucp'], message, help, host)]
   })
 }

@@ -80,7 +80,7 @@ function checkRoleRequirements(
     findings.push({ code: 'RB0843', severity, message, path: ['hosts', host], host, help })
   }
   const blockingSeverity = ignoresMinimums ? 'warning' : 'error'
-  const sizeHelp = 'use a larger host, or pass --force-minimums to try things out'
+  const sizeHelp = 'use a larger host, or pass --force-minimums for a test cluster'
   const diskHelp = 'make room under /var/lib/docker'
   if (cpus !== undefined && cpus < required.cpus)
     report(blockingSeverity, `${host} has ${cpus} processor, a UCP ${role} needs ${required.cpus}`, sizeHelp)

@@ -67,7 +67,9 @@ function listEffectsThatRollbackCannotUndo(release: DatabaseRelease): readonly s
   const mayChangeMajorVersion = warnOfMajorVersionChange(release).length > 0
   const changesPassword = checkPasswordChanges(release).length > 0
   return [
-    ...(mayChangeMajorVersion ? [`what another major version writes to volume ${release.volume.name}`] : []),
+    ...(mayChangeMajorVersion
+      ? [`the data that another major version writes to volume ${release.volume.name}`]
+      : []),
     ...(changesPassword ? [`a password that you set in ${release.name}`] : []),
   ]
 }
@@ -110,12 +112,12 @@ function warnOfMajorVersionChange(release: DatabaseRelease): readonly Finding[] 
     : `service ${name} gets a new image, and the tags do not show whether it has the major version that wrote volume ${volume.name}`
   const restore = `\`runbook restore FILE --volume ${quote(volume.key)}\``
   const { upgrade } = server.versions
-  let help = `stop its writers, and run \`runbook backup create FILE\`. Then \`runbook apply FILE --only ${name}\`, which fails, as the new server refuses those files. ${restore} loads the dump into it`
+  let help = `stop all clients that write to it, and run \`runbook backup create FILE\`. Then run \`runbook apply FILE --only ${name}\`, which fails because the new server rejects the old files. Finally, ${restore} loads the dump into the new server`
   if (upgrade)
     help = `run \`runbook backup create FILE\` first, since only that backup can undo the upgrade. ${upgrade}`
   if (step !== undefined && step < 0)
     help = `keep the newer version. Or apply, which may fail, and load a backup of the older version: ${restore} with --backup NAME`
-  if (!isKnown) help = `name the version in the tag. If it is a later one, ${help}`
+  if (!isKnown) help = `put the version in the image tag. If it is a later version, ${help}`
   return [createFinding('RB1470', getVolumePlaybookPath(volume), message, help)]
 }
 
@@ -131,8 +133,8 @@ function checkPasswordChanges(release: DatabaseRelease): readonly Finding[] {
     const user = readUserName(account, env)
     const clientCommand = account.client.replace(USER_PLACEHOLDER, () => quote(user))
     const statement = account.statement.replaceAll(USER_PLACEHOLDER, () => user)
-    const message = `service ${name} gets another ${keyInUse}, which the server reads only to set up an empty volume. It keeps the old password, and refuses clients with the new one`
-    const help = `unless the server has the new password, run \`runbook exec ${name} -f FILE -- ${clientCommand}\` and enter: ${statement} Then apply at once, with \`accept: [{ code: RB1471, reason: the server has it }]\` for that one run`
+    const message = `service ${name} gets a new ${keyInUse}, which the server reads only to set up an empty volume. The server keeps the old password, and refuses clients that use the new one`
+    const help = `if the server does not have the new password yet, run \`runbook exec ${name} -f FILE -- ${clientCommand}\` and enter: ${statement} Then apply at once, with \`accept: [{ code: RB1471, reason: the server has it }]\` for that one run`
     return createFinding('RB1471', getVolumePlaybookPath(volume), message, help)
   })
 }

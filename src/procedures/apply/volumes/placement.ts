@@ -139,12 +139,12 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
   // down.
   const [why, help] = topology.hosts[host]
     ? [
-        'whose engine does not answer',
-        "If it is gone for good, delete it under 'hosts'; `runbook status FILE` then names the backup",
+        'whose Docker Engine does not answer',
+        "If the node is gone for good, delete it from 'hosts'; `runbook status FILE` then names the backup",
       ]
     : [
         "is not under 'hosts'",
-        'If it is gone for good, `runbook status FILE` names the backup once the swarm lists it as down',
+        'If the node is gone for good, wait until the swarm lists it as down; `runbook status FILE` then names the backup',
       ]
   const message = `volume ${volume.name} is on ${host}, which is no longer a manager or worker in the playbook, and ${why}`
   return reportDataOutOfReach(volume, host, message, `list ${host} as a node again. ${help}`)
@@ -188,7 +188,7 @@ function reportVolumeOnDrainedNode(topology: Topology, located: Located): Findin
     volume,
     host,
     `volume ${volume.name} is on ${host}, so its service is down for as long as that node is drained`,
-    `keep ${host} active, or move the data to another node first. To drain ${host} all the same, accept RB1442 with \`host: ${host}\``,
+    `keep ${host} active, or move the data to another node first. To drain ${host} anyway, accept RB1442 with \`host: ${host}\``,
   )
 }
 

@@ -170,12 +170,12 @@ describe('the registry has lost its majority', () => {
       await refusal(e => {
         for (const host of ['d1', 'd2']) simulateReplicaCrash(e, idOn(e, host))
       }),
-    ).toEqual([expect.stringMatching(/^RB0863 replicas on d1, d2 could be started/)])
+    ).toEqual([expect.stringMatching(/^RB0863 starting the replicas on d1, d2 would restore/)])
     expect(
       await refusal(e => {
         for (const host of ['d1', 'd2']) setEngineInactive(e, host)
       }),
-    ).toEqual([expect.stringMatching(/^RB0863 replicas on d1, d2 could be started/)])
+    ).toEqual([expect.stringMatching(/^RB0863 starting the replicas on d1, d2 would restore/)])
     expect(
       await refusal(e => {
         simulateReplicaCrash(e, idOn(e, 'd1'))

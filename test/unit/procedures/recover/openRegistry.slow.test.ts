@@ -83,7 +83,7 @@ it('has nothing to do for a host that is gone for good, and says so', async () =
   const simulation = structuredClone(open.setup.simulation)
   Object.assign(simulation.hosts['r3'] ?? {}, { up: false })
   const observation = await open.observe(simulation, memberLoss.products(['r3']), ['r3'])
-  expect(errors(observation).join('\n')).toContain('r1, r2 serve, which is enough')
+  expect(errors(observation).join('\n')).toContain('r1, r2 serve clients, which is enough')
 })
 
 it('does not take a newly declared member for a lost one', async () => {

@@ -39,8 +39,11 @@ const changes: readonly (readonly [string, Parameters<typeof change>[0]])[] = [
   ],
   ['d1 has DTR 2.7.6', ({ dtr }) => ({ dtr: { ...dtr, version: '2.7.8' } })],
   ['m1 has UCP 3.2.6', ({ ucp }) => ({ ucp: { ...ucp, version: '3.2.7' } })],
-  ['w1 has another role', ({ ucp }) => ({ ucp: { ...ucp, managers: ['w1', 'm2', 'm3'], workers: ['w2'] } })],
-  ['members are to be removed', () => ({ prune: true })],
+  [
+    'w1 has a different role',
+    ({ ucp }) => ({ ucp: { ...ucp, managers: ['w1', 'm2', 'm3'], workers: ['w2'] } }),
+  ],
+  ['some members must be removed', () => ({ prune: true })],
 ]
 
 describe('every engine is off', () => {

@@ -120,7 +120,7 @@ describe('an address that balancers share', () => {
       balancerStatus(topology, await observe(topology, createSetup(topology, simulation)))[0]
     expect(await readActual()).toMatchObject({
       state: 'degraded',
-      detail: 'lb1 and lb2 have the address at once: VRRP (IP protocol 112) does not pass between them',
+      detail: 'lb1 and lb2 have the address at the same time: VRRP (IP protocol 112) is blocked between them',
     })
     for (const host of ['lb1', 'lb2'])
       Object.assign(getOsState(simulation, host).services['haproxy'] ?? {}, { active: false })

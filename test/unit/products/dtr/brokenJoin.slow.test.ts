@@ -62,7 +62,7 @@ describe.each([
         spare: 0,
       })
       expect(JSON.stringify(rowsOf(topology, facts, /^DTR/))).toMatch(
-        trouble === 'half' ? /5 of 9 containers up/ : /tables without a copy on/,
+        trouble === 'half' ? /5 of 9 containers up/ : /some tables have no copy on/,
       )
     }
     const done = await carry(next, setup.simulation)

@@ -150,7 +150,7 @@ describe('a registry on the simulator', () => {
     const rows = rowsOf(topology, again.facts)
     // Only `status` itself tries a client's pull.
     expect(rows.filter(row => row.state !== 'ok').map(({ item }) => item)).toEqual(['client: pull'])
-    expect(rows.map(row => row.detail)).toContain('3 of 3 members healthy')
+    expect(rows.map(row => row.detail)).toContain('3 of 3 replicas healthy')
     const database = again.plan.quorums.find(one => one.name === 'DTR database')
     expect(database && countQuorum(database, again.facts)).toEqual({ members: 3, up: 3, spare: 1 })
   })

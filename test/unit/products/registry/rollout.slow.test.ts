@@ -90,7 +90,7 @@ describe('a rolling change of the registry', () => {
   })
 
   it.each([
-    ['secret', newSecret, /the secret changes: all clients are switched when r1 is back/],
+    ['secret', newSecret, /the registry's secret changes: all clients are switched when r1 is back/],
     [
       'scheme',
       { ...topology, registry: withoutTls },
@@ -261,7 +261,7 @@ describe('the status of the registry', () => {
 
   it('tries no push where it may write nothing', async () => {
     const { rows } = await statusOf({ ...topology, withoutPush: true }, withFullStorage())
-    expect(rows.at(-1)?.detail).toContain('no push was tried')
+    expect(rows.at(-1)?.detail).toContain('push not tested')
   })
 
   it('advises no recipe that would put outdated members back into the balancers', async () => {

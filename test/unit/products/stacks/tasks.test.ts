@@ -161,9 +161,9 @@ it('a manager without a leader tells nothing, and a worker has no stacks', () =>
 })
 
 it.each([
-  [1, 2, 1, '1 of 1 tasks run, 1 of them restarted and not yet stable'],
-  [3, 2, 0, '0 of 1 tasks run (in a crash loop: task: non-zero exit (143))'],
-  [3, 8, 1, '1 of them restarted and not yet stable (in a crash loop: task: non-zero exit (143))'],
+  [1, 2, 1, '1 of 1 tasks are running, 1 of them restarted and are not yet stable'],
+  [3, 2, 0, '0 of 1 tasks are running (in a crash loop: task: non-zero exit (143))'],
+  [3, 8, 1, '1 of them restarted and are not yet stable (in a crash loop: task: non-zero exit (143))'],
 ])('of a task that is up again after %i crashes, for %i s, %i serves', (crashes, uptime, serving, text) => {
   const answer = judge(['dns'], recorded => {
     const nowSeconds = Number.parseFloat(recorded.times)

@@ -84,7 +84,7 @@ describe('a service', () => {
       fixed: 'generated',
     }
     expect(checkStepsAgainstFacts(topology, (await setup.plan()).facts)[0]?.help).toMatch(
-      /^write one for it; /,
+      /^write a unit file for it; /,
     )
     const unit = {
       kind: 'file',

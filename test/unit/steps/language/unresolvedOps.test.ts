@@ -46,7 +46,7 @@ describe('a step of a host that was not seen', () => {
     const text = '{% if machine.cpus > 2 %}many{% endif %}'
     expect(shown(template(text))).toEqual([
       `write /etc/a (mode 0644 if new): ${text}`,
-      'ask: By hand on m1: fill in what a.liquid asks of the machine.',
+      'ask: By hand on m1: fill in the host facts that a.liquid uses.',
     ])
   })
 

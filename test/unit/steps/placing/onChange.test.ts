@@ -260,7 +260,7 @@ describe('onChange', () => {
       "RB0903 steps.1.onChange: 'onChange' works with command, service, reboot and groups, not with file, which runs whenever it is needed: delete 'onChange'",
     ])
     expect(wrong([servers(), restart({}, service('running'))])).toEqual([
-      "RB0903 steps.1.onChange: 'onChange' requires a service that is restarted, reloaded or completed, not 'running': write 'state: restarted', which also means that it runs",
+      "RB0903 steps.1.onChange: 'onChange' requires a service that is restarted, reloaded or completed, not 'running': write 'state: restarted', which also starts a stopped service",
     ])
     const wait = step({ kind: 'waitFor', port: 80, withinSeconds: 5 }, { name: 'Its servers' })
     expect(wrong([wait, restart()])).toEqual([
