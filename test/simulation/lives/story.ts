@@ -20,16 +20,20 @@ export function nameStage(repair: Repair): string {
   return repair.fromHost ? 'abandon --from-host' : 'abandon'
 }
 
-/** Finds the codes of findings in a plan, in the JSON of `status`, and in a refusal. */
-export function listFindingCodes(text: string, refusal: string): Pick<Screen, 'codes' | 'errors'> {
+/** Finds the codes of findings in a plan, in the JSON of `status`, and in a refusal. Adds those of the `unprinted` findings. */
+export function listFindingCodes(
+  text: string,
+  refusal: string,
+  unprinted: readonly { readonly code: string }[],
+): Pick<Screen, 'codes' | 'errors'> {
   const findings = [
     ...text.matchAll(/(?<severity>error|warning|note)\[(?<code>RB\d{4})\]/g),
     ...text.matchAll(/"code":"(?<code>RB\d{4})".*?"severity":"(?<severity>\w+)"/g),
     ...(refusal.split('\n')[0] ?? '').matchAll(/(?<code>RB\d{4})/g),
   ].map(({ groups: { code = '', severity = 'error' } = {} }) => ({ code, severity }))
-  const listCodes = (some: typeof findings): string[] => [...new Set(some.map(({ code }) => code))].sort()
+  const listCodes = (some: typeof unprinted): string[] => [...new Set(some.map(({ code }) => code))].sort()
   return {
-    codes: listCodes(findings),
+    codes: listCodes([...findings, ...unprinted]),
     errors: listCodes(findings.filter(({ severity }) => severity === 'error')),
   }
 }

@@ -3,6 +3,7 @@ import type { Repair } from '../../../src/diagnosis/remedies.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { exits, CommandError, formatCommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { listFindings } from '../../../src/views/findings.ts'
 import type { PlanReport } from '../../../src/views/planReport.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 import { Controller } from './controller.ts'
@@ -165,9 +166,12 @@ export class Terminal {
     const text = controller.isDead ? '' : captured.out + captured.err + refusal
     this.witness.keepTexts(`the output of ${findCommand(command)}`, [text])
     const { effects, plan, isDead } = controller
+    // A refused run prints no warnings, but an expectation with `never` must see them. A repair's stages have their own lines.
+    const isRefusedRun = code === exits.refused && !isDead && !command.startsWith('runbook repair ')
+    const unprinted = plan && isRefusedRun ? listFindings(plan, false) : []
     const screen = {
       ...{ command, code: isDead ? KILLED : code, out: captured.out, text, refusal, effects, plan },
-      ...listFindingCodes(text, refusal),
+      ...listFindingCodes(text, refusal, unprinted),
       steps: command.startsWith('runbook repair ') ? [] : [...controller.steps],
       seconds: Math.round((time.now() - startMs) / 1000),
       longestWaitSeconds: controller.measureLongestWaitMs() / 1000,

@@ -70,7 +70,7 @@ const requests: readonly Request[] = [
   },
   {
     answer: 'discards the writes of a second swarm',
-    pattern: /may then be discarded, run docker swarm leave --force on ([\w, ]+)/g,
+    pattern: /may (?:then )?be discarded, run docker swarm leave --force on ([\w, ]+)/g,
     act: (site, hosts) =>
       hasTwoSwarms(site) && hosts.split(', ').filter(host => forceLeave(site, host)).length > 0,
   },
