@@ -9,15 +9,15 @@ export type BlockedCommand =
   | 'restore'
   | 'reset'
   | 'migrate'
-  /** Any recovery that depends on the affected software (such as DTR), even if the recovery does not change that software. */
+  /** Any recovery that relies on the faulty component (such as DTR), even without changing it. */
   | 'recover'
-  /** A recovery that changes the affected software, by running some of its setup steps. */
+  /** A recovery that sets up the faulty component again, fully or in part. */
   | 'rebuild'
   /** A recovery that adds a manager to the swarm. */
   | 'joinManager'
   /**
-   * The recovery of a DTR that is completely broken. It does not count as 'recover', because most DTR errors are symptoms of the
-   * failure that is being repaired, and must not block the repair.
+   * The repair of a completely broken DTR.
+   * This is separate from 'recover', because most DTR errors are symptoms of that failure and must not block its repair.
    */
   | 'repairDtr'
   /** The repair of DTR after an outage of its image storage. */
@@ -49,7 +49,7 @@ export type Meaning =
    * that is already running.
    */
   | 'tooOldForEngine'
-  /** A repair may apply a pending playbook change to the host that it repairs. */
+  /** A repair may also apply a playbook edit that has not been applied yet. */
   | 'editTaken'
   /** Another host uses, or could claim, the virtual IP address of the load balancers. */
   | 'addressClaimed'
@@ -61,7 +61,7 @@ export type Meaning =
   | 'notOneCluster'
   /** No swarm node can run a service, so there is no point in waiting for the service's tasks. */
   | 'noPlace'
-  /** Data is missing on the hosts. Whether it was lost or never existed is unknown until the restic backups have been listed. */
+  /** The hosts have no data. Only the list of restic backups can show whether this is a data loss or a first installation. */
   | 'setsNotFetched'
   /** `runbook status` already lists the same fault among the host's problems, so it omits this error. */
   | 'shownAsProblem'
@@ -95,14 +95,14 @@ export interface FindingDoc {
   readonly title: string
   readonly severity: StoredFinding['severity']
   /**
-   * The operations that this problem affects. An error blocks them, and a warning or note is shown in their plans.
-   * Not needed for an error in the playbook itself, which blocks every command.
-   * Not needed either for an error that is reported only by the command that it blocks.
+   * The operations that this error blocks. For a warning or note, the operations whose plans show it.
+   * Omit this for a mistake in the playbook, which blocks every command. Also omit it if a single command reports the error.
    */
   readonly blocks?: readonly BlockedCommand[]
   /**
-   * True for an error that must not prevent the maintenance of a running cluster. The error blocks `runbook validate`, `plan`,
-   * `apply` and the operations in `blocks`. Other commands run normally, and then report the risk in their summary or exit code.
+   * True if the error describes a risky setup that must not prevent maintenance, such as a backup or a repair.
+   * The error still blocks `runbook validate`, `plan`, `apply` and the operations in `blocks`.
+   * All other commands run, and report the risk in their summary or exit code.
    */
   readonly isRisk?: true
   readonly means?: Meaning
@@ -113,8 +113,8 @@ export interface FindingDoc {
   /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */
   readonly acceptable?: true
   /**
-   * Lets an `accept:` entry for this code apply to a single volume or query, in addition to a single host. The reported error
-   * must then name that volume or query in its `data` field.
+   * Lets a playbook's `accept:` list waive this error for a single volume or query, not just for a whole host.
+   * The reported error must name the volume or query in its `data` field.
    */
   readonly acceptablePer?: 'volume' | 'query'
   /** References for the rule: public URLs, or titles of documents that have none. */

@@ -35,8 +35,8 @@ export function tolerateRisk(finding: Finding): Finding {
 }
 
 /**
- * Some errors are downgraded to warnings so that they do not block maintenance. Turns such a warning back into an error if one of
- * these operations would itself cause the harm that the warning describes.
+ * Turns a warning about a risky setup back into an error if it makes the given operations unsafe.
+ * Such errors are normally downgraded to warnings, so that they do not block maintenance.
  */
 export function withRisksThatBlock(
   operations: readonly BlockedCommand[],
@@ -66,9 +66,8 @@ export function withoutErrorsCausedByOtherErrors(findings: readonly Finding[]): 
 }
 
 /**
- * Operations such as a restore reuse the host checks of `runbook apply`. This keeps the messages that matter for `operations`,
- * according to the `blocks` list of each error code. A code without that list is kept only as a warning or note in a restore or
- * recovery.
+ * Selects the errors and warnings that matter for the given operations.
+ * Operations such as a restore reuse the host checks of `runbook apply`, but not all of the results apply to them.
  */
 export function selectApplyFindingsRelevantTo(
   operations: readonly BlockedCommand[],
@@ -77,7 +76,7 @@ export function selectApplyFindingsRelevantTo(
   const rebuildsLikeApply = operations.includes('restore') || operations.includes('recover')
   return findings.filter(({ code, severity }) => {
     const { blocks: blockedOperations, isRisk } = getFindingDoc(code)
-    // A restore or recovery is not blocked by an error that blocks only `runbook apply`, but should still report the risk.
+    // A restore or recovery should mention a risky setup, even if the risk does not block it.
     if (isRisk && rebuildsLikeApply && !blockedOperations?.some(one => one !== 'apply')) return true
     if (blockedOperations) return operations.some(operation => blockedOperations.includes(operation))
     return rebuildsLikeApply && severity !== 'error'

@@ -32,7 +32,7 @@ export const ruleDocs = {
   ...stackRulesDocs,
   ...volumeRulesDocs,
 }
-/** Help texts for the validation rules that evaluate expressions. Those rules are loaded only if the playbook has expressions. */
+/** Help texts for errors in custom steps and services. Their checks are loaded only if the playbook has expressions. */
 export const expressionRuleDocs = { ...customStepsDocs, ...customServiceRulesDocs }
 /** Help texts for the errors and warnings that depend on the state of the hosts, which offline validation cannot predict. */
 export const hostDocs = {

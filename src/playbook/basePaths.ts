@@ -47,8 +47,8 @@ export function rebasePaths(root: LocatedNode, files: PlaybookFiles, read: ReadL
 const SECRET_ARGUMENT = /(?<=\bsecret\(\s*(["'])).+?(?=\1\s*\))/g
 
 /**
- * Rewrites the paths in a base file's secret reference, such as `file:key.pem`, to be relative to the playbook's folder. A `cmd:`
- * secret runs in the playbook's folder too, so each argument that names a file in the base's `folder` is rewritten.
+ * Makes the file paths in an inherited secret, such as `file:key.pem`, relative to the playbook's folder.
+ * This includes file arguments of a `cmd:` secret, because the command runs in the playbook's folder.
  */
 export function rebaseSecret(reference: string, folder: string, read: ReadLocal): string {
   const rebase = (name: string): string => joinUnlessAbsolute(folder, name)

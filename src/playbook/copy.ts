@@ -2,7 +2,7 @@ import type { Playbook } from './generated/schema.gen.ts'
 
 export type CopySpec = NonNullable<Playbook['copy']>
 
-/** A name or an IP address, with its key in the playbook. */
+/** A DNS name or IP address that a cluster uses, and the playbook key that sets it. */
 export interface ClusterAddress {
   readonly address: string
   readonly path: readonly string[]
@@ -19,17 +19,17 @@ export interface DataPlace {
   /** Names the part of the playbook that writes here, such as 'volume shop_files'. `path` is the playbook key of that part. */
   readonly subject: string
   readonly path: readonly string[]
-  /** False for a mounted network share that is not known to hold any volume, registry images or service data. */
+  /** False if this is a mounted network share on which we know of no application data or images. */
   readonly holdsData: boolean
-  /** If a `mount` step mounts this network share on the hosts: the local path of the data folder that lies on the share. */
+  /** For a network share that a `mount` step mounts: the path of the data folder as the hosts see it. */
   readonly localFolder?: string
   /** Reference to the secret key or password that gives access to the bucket. */
   readonly secret?: string
 }
 
 /**
- * A stack's `client` is a test request. In a copy of a cluster, that request may still point at the original cluster. This
- * describes such a request, which is redirected to the copy or else dropped.
+ * A stack's test request (its `client` key) that a copy of a cluster would wrongly send to the original cluster.
+ * The request is redirected to the copy, or dropped.
  */
 export interface ReplacedClient {
   readonly stack: string

@@ -73,8 +73,8 @@ export function resolveCustomService(
 }
 
 /**
- * Merges the playbook's services with the services of included step files. On a name clash, the playbook's service wins. A step
- * file that is included twice declares the same name twice, so the duplicate gets a host name as a suffix.
+ * Merges the playbook's services with the services of included step files. On a name clash, the playbook's service wins.
+ * If a step file is included twice, a host name is appended to the second service's name to keep it unique.
  */
 export function mergeCustomServices(
   ofPlaybook: readonly CustomServiceSpec[],

@@ -52,8 +52,8 @@ export function declareFactsOfFile(
 }
 
 /**
- * Handles a step's `register` key, which lets later steps read the step's output, by adding a query for that output to `facts`.
- * Returns the `register` settings with the step file's prefix added to the name, or undefined for a group of steps.
+ * Implements `register`, which lets later steps read a step's output, by adding the output to `facts`.
+ * Returns the `register` settings with the name made unique across step files. Returns undefined for a group of steps.
  */
 export function declareRegisteredFact(
   { register, manual, command, http, steps, outputs, name: after = '' }: CustomStep,

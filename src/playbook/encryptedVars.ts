@@ -63,8 +63,8 @@ function findEncryptedName(values: NamedValues): string | undefined {
 }
 
 /**
- * True if a SOPS file may contain this value unencrypted. SOPS does not encrypt empty values, or keys that the file's suffix
- * setting exempts. If the file selects keys by regex or comment instead, we accept the value and let `sops` check it.
+ * True if it is legitimate for this value to be unencrypted in a SOPS file.
+ * SOPS never encrypts empty values, and a file can exempt keys by their suffix. Other exemptions are left to `sops` to check.
  */
 function mayBePlain(value: Json, keys: Path, metadata: NamedValues): boolean {
   const { unencrypted_suffix: plainSuffix, encrypted_suffix: secretSuffix } = metadata

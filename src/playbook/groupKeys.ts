@@ -54,7 +54,7 @@ export function reportMisplacedConfirmation(
     reject("a step under 'rescue' or 'always' cannot have 'confirm'", "put a 'pause' before it")
 }
 
-/** True for an action, such as a restart, reboot or plain command, that cannot check whether its work is already done. */
+/** True if the action cannot check whether its work is already done. Examples are a restart and a reboot. */
 function actsOnlyWhenTold(action: ActionSpec): boolean {
   if (action.kind === 'service') return action.state !== 'running' && action.state !== 'stopped'
   if (action.kind !== 'command') return action.kind === 'reboot'
@@ -62,9 +62,9 @@ function actsOnlyWhenTold(action: ActionSpec): boolean {
 }
 
 /**
- * Implements `onChange` on a group of steps. Restarts, reboots and plain commands in the group each get the group's `onChange`.
- * If the group contains any other kind of step, a "Mark as done" step is appended to the group, and those other steps run only
- * while "Mark as done" is still pending.
+ * Makes the steps of a group run only when the group's `onChange` is triggered.
+ * Actions such as restarts simply inherit the `onChange`. For all other steps, a final "Mark as done" step is added to the group.
+ * Those steps run as long as that final step is pending.
  */
 export function passOnChangeToSteps(group: StepSpec): StepSpec {
   const { name, hosts, onceAmong, before, after, onChange, steps } = group

@@ -178,8 +178,8 @@ interface OutputEntry {
 }
 
 /**
- * Splits a Terraform output into one entry per host. Returns undefined if the output is a string or list with an item that is not
- * an IP address or DNS name, because such an output may hold anything.
+ * Splits a Terraform output into one entry per host.
+ * Returns undefined if the output does not look like a list of addresses, since it could then contain anything.
  */
 function splitTerraformOutputIntoHosts(output: Json): readonly OutputEntry[] | undefined {
   if (isObject(output)) return Object.entries(output).map(([key, value]) => ({ key, name: key, value }))
@@ -211,8 +211,7 @@ function readOutputHost(
       `has ${address.length} addresses, but must have exactly one`,
       suggestOutput(output),
     )
-  // If `hostsFrom.address` names the attribute that holds the address, the remaining attributes are Terraform's own and not
-  // runbook host settings, so ignore them.
+  // With `hostsFrom.address`, the object is Terraform's own data and not runbook's host settings. Use just its address.
   const host = { ...(addressKey === undefined && given), address }
   const hostName = name ?? nameAfterAddress(address)
   const locate = (member?: string): string =>
@@ -223,8 +222,8 @@ function readOutputHost(
 const LOOPBACK_OR_LINK_LOCAL = /^(127\.|169\.254\.|::1$|fe80:)/i
 
 /**
- * Some Terraform providers list the addresses of all of a host's interfaces. Drops the loopback and link-local addresses. Returns
- * a single address if exactly one remains, and otherwise the remaining list.
+ * Picks a host's reachable address, since some Terraform providers also list loopback and link-local addresses.
+ * Returns a list if there is not exactly one reachable address.
  */
 function pickAddress(value: Json = null): Json {
   if (!Array.isArray(value)) return value
@@ -406,12 +405,12 @@ function warnOfTokens(groups: HostsFile['groups'], file: string): readonly Unloc
   return [{ code: 'RB0135', message, help: TOKEN_HELP }]
 }
 
-/** True if a string that passes as a host address is far more likely to be a secret, such as an API token or a UUID. */
+/** True if a supposed host address looks like a secret, such as an API token or a UUID. */
 function looksLikeToken(text: string): boolean {
   return TOKEN_PREFIX.test(text) || HEX_OR_UUID.test(text) || text.split(/[.:_-]/).some(isRandomWord)
 }
 
-/** True for a long word that keeps changing between capitals, small letters and digits. */
+/** True for a long word that looks random, because it mixes upper case, lower case and digits. */
 function isRandomWord(word: string): boolean {
   const upperCaseRuns = word.match(/[A-Z]+/g) ?? []
   const lowerCaseRuns = word.match(/[a-z]+/g) ?? []

@@ -32,7 +32,7 @@ export interface WithInventoryHosts {
   /** The playbook with the hosts from `hostsFrom` added. Absent if the playbook or the `hostsFrom` file cannot be read. */
   readonly root?: LocatedNode
   readonly problems: readonly Problem[]
-  /** The name of the `hostsFrom` file, and its content reduced to just the hosts, so that it can be copied without secrets. */
+  /** A copy of the `hostsFrom` file that contains just the hosts, and none of the file's secrets. */
   readonly hostsFile?: { readonly name: string; readonly withoutSecrets: string }
 }
 

@@ -1,7 +1,7 @@
 import { isObject } from '../plan/check.ts'
 
 const PLAIN_TEXT = /^[\w/~](?:[\w/~.@=+ -]|:(?! ))*(?<![ :])$/
-/** Plain texts that YAML 1.1 or 1.2 reads as a boolean, null or number. */
+/** Matches strings that need quotes, because YAML 1.1 or 1.2 would read them as a boolean, null or number. */
 const OTHER_TYPE = /^(?:true|false|null|~|yes|no|on|off|y|n|0[xo][\da-f]+|[\d_:]+(?:\.\d*)?(?:e[+-]?\d+)?)$/i
 
 /** Formats a value as it is written on one line of a playbook: `{ names: [chrony], state: latest }`. */

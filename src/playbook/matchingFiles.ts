@@ -21,7 +21,7 @@ export function findFilesMatchingPathTemplate(
     const separator = i === parts.length - 1 ? '' : '/'
     const isBeforeFirstWildcard = !parts.slice(0, i + 1).some(segment => segment.includes('\0'))
     matches = matches.flatMap(folder => {
-      // Path segments before the first wildcard are not checked for existence here. A missing file is reported later, by name.
+      // No need to check that this part of the path exists. A missing file is reported later, with its name.
       if (isBeforeFirstWildcard) return [`${folder}${part}${separator}`]
       const names = list?.(folder === '' ? '.' : folder) ?? []
       return names.filter(entry => pattern.test(entry)).map(entry => `${folder}${entry}${separator}`)

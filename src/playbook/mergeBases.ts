@@ -56,7 +56,7 @@ export function mergeChain(own: LocatedNode, files: PlaybookFiles, read: ReadLoc
   return withMembers(merged, members)
 }
 
-/** Returns which of 'name' and 'hosts' a file lacks. A file that lacks either can only serve as a base for `extends`. */
+/** Lists the required sections ('name', 'hosts') that a file is missing. Such a file can be extended, but not run. */
 export function listMissingOwnSections({ members }: LocatedNode): readonly string[] {
   const hasHosts = members?.has('hosts') === true || members?.has('hostsFrom') === true
   return [...(members?.has('name') ? [] : ['name']), ...(hasHosts ? [] : ['hosts'])]
@@ -71,8 +71,8 @@ function overrideBaseWithFile(base: LocatedNode, file: PlaybookFile, read: ReadL
   )
   const inheritedVars = getNodeAt(inherited, ['vars'])
   if (inheritedVars?.members === undefined) return mergeNodes(inherited, overrides, [])
-  // `vars` normally overrides `varsFiles`. But an inherited `vars` entry must not override the extending file's `varsFiles`, so
-  // drop the inherited variables that those files define.
+  // A playbook's own variables must win over inherited variables, even if they come from its `varsFiles`.
+  // `vars` normally overrides `varsFiles`, so drop the inherited `vars` entries that would clash.
   const remainingVars = withoutMembers(inheritedVars, listNamesInVarsFiles(root, folder, read))
   return mergeNodes(setMember(inherited, 'vars', remainingVars), overrides, [])
 }
@@ -89,8 +89,8 @@ function withoutNeverInheritedSections(base: LocatedNode, extendingFile: Located
 }
 
 /**
- * When a playbook with `copy:` extends the original cluster's playbook, drops the inherited `swarm.nodes` entries for hosts that
- * the copy does not have. That way the copy stays valid when the original's hosts are renamed.
+ * Keeps a copy of a cluster from inheriting `swarm.nodes` entries for hosts that exist only in the original cluster.
+ * That way the copy's playbook stays valid when the original's hosts are renamed.
  */
 function withoutNodesOfOtherHosts(base: LocatedNode, own: LocatedNode): readonly [LocatedNode, LocatedNode] {
   const hosts = getNodeAt(own, ['hosts'])?.members
@@ -129,7 +129,7 @@ export function isExplicitNull(key: LocatedNode['range'], { value, range }: Loca
   return value === null && range.end > range.start && range.start !== key.start
 }
 
-/** True for two maps that exclude each other, such as storage on NFS and in S3, or two stores for backups. */
+/** True if two maps are alternatives that cannot be merged, such as NFS storage and S3 storage. */
 function areMutuallyExclusive(base: LocatedNode, override: LocatedNode, path: Path): boolean {
   const baseSchema = findSchemaOfSection(base, path)
   const isVariantChosenBySingleKey = baseSchema?.maxProperties === 1

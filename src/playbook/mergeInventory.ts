@@ -79,8 +79,9 @@ export function mergeInventory(
 }
 
 /**
- * Returns the inventory sections that apply to this playbook. A steps-only playbook keeps its own `name`, because hosts store
- * pending `onChange` handlers under that name, and the handlers of different playbooks must not get mixed up.
+ * Returns the inventory sections that apply to this playbook.
+ * A playbook without a cluster keeps its own `name`. Hosts store pending `onChange` handlers under that name, so two playbooks
+ * must not share it.
  */
 function pickSectionsFor(playbook: LocatedNode, inventory: LocatedNode): LocatedNode {
   const sections = [...(playbook.members?.keys() ?? [])]
@@ -90,8 +91,8 @@ function pickSectionsFor(playbook: LocatedNode, inventory: LocatedNode): Located
 }
 
 /**
- * In an inventory, `key: null` removes that key from the playbook. Several playbooks can share one inventory, so this playbook
- * may not have the key at all. Drops such null entries.
+ * Ignores an inventory's `key: null` (remove this key) if the playbook has no such key.
+ * This is not a mistake, because several playbooks can share one inventory.
  */
 function withoutNeedlessRemovals(own: LocatedNode, base: LocatedNode | undefined): LocatedNode {
   if (own.members === undefined) return own
@@ -146,8 +147,8 @@ function mergeSection(base: LocatedNode, own: LocatedNode, context: MergeContext
 }
 
 /**
- * Reports playbook `vars` that would hide a value from one of the inventory's per-host files, such as `${{ host.name }}.yml`. We
- * cannot simply drop the playbook's value, because hosts whose file lacks the variable may still need it.
+ * Reports playbook `vars` that would override a value in one of the inventory's per-host variable files.
+ * We cannot just drop the playbook's value, because other hosts may need it as their default.
  */
 function checkHiddenVariables(defaults: LocatedNode, own: LocatedNode, { folder, read }: MergeContext) {
   const chosenFiles = (getNodeAt(own, ['varsFiles'])?.items ?? [])

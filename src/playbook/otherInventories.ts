@@ -42,7 +42,7 @@ function compareEnvironments(own: LocatedNode, other: LocatedNode, otherName: st
   const members = common.filter(({ host }) => !isOnlyJumpHost(own, host))
   const name = getText(own, 'name')
   const hasSameName = name !== undefined && name === getText(other, 'name')
-  // Two inventories with the same name describe the same environment if one lists a subset of the other's machines.
+  // Two inventory files may describe the same environment, for example if one file lists just some of its machines.
   const isSameEnvironment =
     hasSameName && members.length > 0 && common.length >= Math.min(machines.length, otherMachines.length)
   if (isSameEnvironment) return []

@@ -175,7 +175,7 @@ export function readPlaybook(
       }),
     )
   const isReadable = !hasErrors(placed)
-  // If the playbook has syntax or schema errors, the user is never prompted for its inputs. So do not report them as missing.
+  // Do not report inputs as missing in an invalid playbook, because the user was never prompted for them.
   const isUnaskedInput = ({ path: [section, name] }: Finding): boolean =>
     !isReadable && section === 'inputs' && inputs.missing.some(input => input.name === name)
   const isFollowUp = (finding: Finding): boolean =>
@@ -215,8 +215,8 @@ export function readPlaybook(
 }
 
 /**
- * True if an error or warning may just be the result of a misspelt key, in which case its advice would mislead. Errors that flag
- * a risky setup always count, because the misspelt key that would fix or accept the risk could be in any section.
+ * True if an error or warning may be a side effect of a misspelt key, so that its advice would mislead.
+ * Any error about a risky setup qualifies, because the key that fixes or accepts the risk could be in any section.
  */
 function mayFollowFromSchemaError(finding: Finding, { problems, maybeMisspelt = [] }: Shape): boolean {
   if (problems.length === 0) return false
@@ -228,7 +228,7 @@ function mayFollowFromSchemaError(finding: Finding, { problems, maybeMisspelt = 
   )
 }
 
-/** An input without a value gets a made-up placeholder string. True if an error or warning is caused by such a placeholder. */
+/** True if an error or warning is caused by the placeholder value that we substitute for a missing input. */
 function isAboutStandIn({ path, message }: Finding, open: readonly Input[]): boolean {
   const madeUp = open
     .filter(({ type = 'string', choices }) => type === 'string' && !choices)
@@ -267,7 +267,7 @@ export function createLocalFileReader(directory: string): ReadLocal {
     hash: (name: string) => hashFile(resolvePath(name)),
     size: (name: string) => getFileSize(resolvePath(name)),
     list: (folder: string) => undefinedOnError(() => readdirSync(resolvePath(folder)).sort()) ?? [],
-    // No partial list after an error, because files missing from it would be taken for deleted.
+    // Never return a partial list after an error. The missing files would look as if they had been deleted.
     tree: (folder: string) => undefinedOnError(() => listFolderTreeExceptGit(resolvePath(folder))),
   })
 }
@@ -360,8 +360,8 @@ export function readFileKind(path: string): 'runbook' | 'drill' | 'inventory' | 
   const text = readText(path)
   if (typeof text !== 'string') return undefined
   const hasKey = (key: string): boolean => new RegExp(`^["']?${key}["']?[ \\t]*:`, 'm').test(text)
-  // A playbook with `extends` may inherit the `runbook:` version key instead of having its own. Other tools' YAML files also use
-  // `extends`, so require a `hosts` or `hostsFrom` key as well.
+  // A playbook with `extends` need not have a `runbook:` key, so recognize it by `extends` together with its hosts.
+  // `extends` is not enough, because other tools' YAML files have that key too.
   const isEnvironment = hasKey('extends') && hasKey('hosts(From)?')
   const isInventory = /^["']?inventory["']?[ \t]*:[ \t]*\d/m.test(text) && hasKey('hosts(From)?')
   return isEnvironment

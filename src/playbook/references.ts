@@ -153,7 +153,7 @@ function findJumpCycle(startHost: HostName, hosts: Playbook['hosts']): readonly 
 }
 
 function reportReservedRoles(playbook: Playbook, report: ReportFinding): void {
-  // Reserve the role name `registry` only if the playbook has a `registry` section, to keep older playbooks valid.
+  // Older playbooks may have a custom role named `registry`. It stays allowed unless the playbook has a `registry` section.
   const reservedRoles: readonly string[] = [...BUILT_IN_ROLES, ...(playbook.registry ? ['registry'] : [])]
   for (const [name, { roles }] of Object.entries(playbook.hosts))
     for (const [i, role] of (roles ?? []).entries()) {

@@ -19,7 +19,7 @@ export interface LocalFileAccess {
   readonly warnAboutCrlf: (file: string, path: Path, isForLinux: (text: string) => boolean) => void
 }
 
-/** A step's actions, such as `file` or `command`, excluding those whose whole value is a `${{ … }}` expression. */
+/** A step's actions, such as `file` or `command`, in their map form. The `${{ … }}` string form is excluded. */
 export type Actions = { readonly [Key in keyof CustomStep]: Exclude<CustomStep[Key], string> }
 
 type ActionResolvers = {

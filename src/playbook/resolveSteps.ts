@@ -76,13 +76,13 @@ export function createStepContext(
   const listMatchingFiles: StepContext['listMatchingFiles'] = name => {
     const setOptionValues = given.map(assignment => assignment.replace(/^.*?=/, ''))
     const values = [playbook, sources.listContents(), setOptionValues]
-    // Guess which files the path can refer to, by putting each of the playbook's strings in place of its `${{ … }}` expression.
+    // Guess the files that a path such as `files/${{ name }}` can refer to, by trying each string in the playbook as the name.
     // Leave out files that must not be copied, such as private keys.
     const named = findExistingFilesByFillingPathTemplate(name, values, read).filter(
       file => read(file) === 'too big' || inspectLocalFile(file, 'text', read).problem === undefined,
     )
-    // Expressions in a path normally act as wildcards. But a path that consists of just `${{ … }}` would match every file, so for
-    // such a path use the files guessed above, if there are any.
+    // Also find files by treating `${{ … }}` as a wildcard.
+    // A path that is nothing but `${{ … }}` would match every file, so prefer the guessed files in that case.
     const matching = /^\$\{\{[^/]*\}\}$/.test(name) && named.length > 0 ? [] : sources.listExisting(name)
     return [...new Set([...matching, ...named])]
   }
@@ -135,7 +135,7 @@ export function resolveAllServices(
   return mergeCustomServices(resolveServices(services, [], context.hostNames, context), context.services)
 }
 
-/** Resolves a `services:` section. Each service is limited to `hosts`, the hosts on which the file that declares it may run. */
+/** Resolves a `services:` section. The services can run only on the given `hosts`. */
 function resolveServices(
   sections: Playbook['services'] = {},
   parentPath: Path,
@@ -160,8 +160,8 @@ type InheritedSettings = Pick<StepSpec, 'hosts' | 'onceAmong' | 'before' | 'afte
   /** True for the steps under `rescue` or `always`, at any depth. */
   readonly isCleanup?: true
   /**
-   * True if steps in this included file may use `after: services`. That is not allowed if the step that includes the file has a
-   * key that positions or batches the file's steps as a whole, such as `before`, `after` or `atOnce`.
+   * True if steps in this included file may use `after: services`.
+   * They may not if the including step schedules the whole file, for example with `before`, `after` or `atOnce`.
    */
   readonly mayFollowServices?: boolean
 }
@@ -294,10 +294,7 @@ function resolveStep(
 const hostSets = new WeakMap<readonly HostName[], ReadonlySet<HostName>>()
 const toSet = (hosts: readonly HostName[]) => hostSets.getOrInsertComputed(hosts, () => new Set(hosts))
 
-/**
- * Returns the hosts on which a step runs. With `once` on the step or on its group, the step runs on a single host, and
- * `onceAmong` lists all the hosts that were eligible.
- */
+/** Returns the hosts on which a step runs. For a `once` step, returns the chosen host and the list of candidates. */
 function selectHosts(
   step: CustomStep,
   path: Path,

@@ -53,7 +53,7 @@ export function findSchemaAt(
   return node
 }
 
-/** Returns the schema of a list's item or of a map's member. It may be a reference. */
+/** Returns the schema of a list item or map entry. The result may be an unresolved `$ref`. */
 export function findChildSchema(node: SchemaNode | undefined, key: string | number): SchemaNode | undefined {
   if (typeof key === 'number') return node?.items
   const { properties, additionalProperties: others } = node ?? {}

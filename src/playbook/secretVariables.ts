@@ -53,7 +53,7 @@ function lookUp(name: string, vars: NamedValues): Json | undefined {
   return name.split('.').reduce(getMember, vars)
 }
 
-/** Follows variables that only name another one, as in `password: ${{ vars.vault_password }}`. */
+/** Returns the secret reference in a variable. Follows aliases such as `password: ${{ vars.vault_password }}`. */
 function findReference(name: string, vars: NamedValues, aliasesLeft: number): string | undefined {
   const value = lookUp(name, vars)
   if (typeof value !== 'string' || aliasesLeft === 0) return undefined

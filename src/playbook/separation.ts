@@ -9,8 +9,8 @@ import { findHighlightRangeForKeyPath, getNodeAt, type LocatedNode, type Path } 
 import type { Problem } from './problem.ts'
 
 /**
- * Playbook keys that hold a cluster's external addresses, such as its storage, URLs and backup location. Two environments must
- * not share these, so each environment must set at least one key of each inner list itself.
+ * Playbook keys for addresses that two environments must not share, such as storage, URLs and the backup location.
+ * Each inner list describes one address. Overriding any one of its keys is enough to make the address differ.
  */
 export const ADDRESS_KEYS = [
   ['storage.url'],
@@ -97,7 +97,7 @@ export function listSshRoutes(
   })
 }
 
-/** True for a host through which others are reached, and which is no member of the cluster. */
+/** True if the host is an SSH jump host and not a cluster member. */
 export function isOnlyJumpHost(root: LocatedNode, host: string): boolean {
   const members = MEMBER_LISTS.flatMap(path => getNodeAt(root, path)?.items ?? [])
   const isMember = members.some(member => (getText(member, 'host') ?? getText(member)) === host)

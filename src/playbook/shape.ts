@@ -33,8 +33,8 @@ export interface Shape {
   readonly playbook?: Playbook
   readonly problems: readonly Problem[]
   /**
-   * Keys that may be involved in a typo: each unknown key, and each valid key that is absent from the same map. `section` is the
-   * key path of that map.
+   * Keys that may be involved in a typo: unknown keys, and the valid keys that the user may have meant.
+   * `section` is the key path of the map that contains the typo.
    */
   readonly maybeMisspelt?: readonly { readonly section: Path; readonly key: string }[]
 }
@@ -208,8 +208,7 @@ function describeTypeError(wantedType: string, invalidValue: InvalidValue, rootS
   if (isScalar && wantsSecretReference) return createPlaintextSecretProblem(invalidValue)
   const suggestFix = (): string => {
     if (schema?.enum) return suggestChoice(isScalar ? sourceText : '', schema.enum.map(String))
-    // We normally suggest quotes when a string is expected. But if the quoted value would still have an invalid format, such as
-    // the version '3.7', describe the expected format instead.
+    // Do not suggest quotes if the quoted value would still be invalid, such as the version '3.7'. Describe the format.
     if (isScalar && !allowsText(schema, sourceText)) return describeFormat(invalidValue)
     return helpForAnsibleList(path, value) ?? suggestFixForWrongType(wantedType, invalidValue, rootSchema)
   }

@@ -53,8 +53,8 @@ export class Sources {
     const text = tryDecodeText(content, `file '${name}'`)
     if (typeof text === 'string') return text
     report('RB0136', path, text.message, 'save it as UTF-8')
-    // The error above blocks `runbook apply`, but backups and repairs must still work. Give them the garbled text, because
-    // earlier runbook versions set up the hosts from that same text.
+    // The encoding error blocks `runbook apply`, but backups and repairs must still work.
+    // They can use the garbled text, because earlier runbook versions set up the hosts from the same garbled text.
     return text.garbledText
   }
 

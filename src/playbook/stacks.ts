@@ -26,7 +26,7 @@ export interface StackSpec {
   readonly beforeRelease?: ByName<string | readonly string[]>
   /** A URL or shell command that tests whether the stack serves its clients. It comes from the playbook key `client`. */
   readonly request?: string
-  /** The stack variables whose value depends on `--set`, each with the assignments that it uses, such as 'tag=1.4'. */
+  /** For each stack variable, the `--set` assignments that affect its value, such as 'tag=1.4'. */
   readonly given?: ByName<readonly string[]>
   /** For each stack variable that `--set` overrides, the value that the variable would have without `--set`. */
   readonly ownValues?: ByName<string>
@@ -34,7 +34,7 @@ export interface StackSpec {
   readonly keep?: { readonly variables?: readonly string[]; readonly replicas?: readonly string[] }
   /** How each volume is backed up, keyed by the volume's name in the Compose files. */
   readonly volumes?: ByName<VolumeDecision>
-  /** The services to deploy, if `--only` names some. */
+  /** The services that `--only` selects for deployment. */
   readonly selected?: readonly string[]
   /**
    * Set during a restore: the services to create with no running tasks, each with extra labels. If this is set, the deployment
@@ -56,8 +56,8 @@ export interface StackSpec {
    */
   readonly release?: number
   /**
-   * A deployed release may have overridden a variable, and we cannot always tell whether the playbook's value was edited since.
-   * If true, the deployed value is kept in that case. Set by `runbook status`, repairs and restores.
+   * If true, a variable keeps its deployed value when we cannot tell whether that value or the playbook's value is newer.
+   * Set by `runbook status`, repairs and restores.
    */
   readonly keepsReleasedValues?: true
   /** Set by `runbook status` if it cannot read the stack's secrets. The secrets are then assumed to be unchanged. */

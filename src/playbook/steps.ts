@@ -17,7 +17,7 @@ export interface StepSpec {
   readonly before?: string
   readonly after?: string
   readonly hosts: readonly HostName[]
-  /** If the step or its group has `once`: all hosts that were eligible to run the step. `hosts` holds the chosen host. */
+  /** For a step that runs on just one host (`once`): all the hosts that could have been chosen. */
   readonly onceAmong?: readonly HostName[]
   /** The step runs only if this condition, written in the Common Expression Language (CEL), is true. */
   readonly when?: string
@@ -54,7 +54,7 @@ export interface StepSpec {
   readonly cleanup?: { readonly part: CleanupPart; readonly index: number }
   /** The step's actions. A valid step has exactly one, and a group has none. */
   readonly actions: readonly ActionSpec[]
-  /** Actions whose settings are all computed by one `${{ … }}` expression, instead of being written as a map. */
+  /** Actions that are written as a single expression, such as `package: ${{ vars.list }}`. */
   readonly whole?: readonly WholeAction[]
   /** Child steps, if this step is a group: its `steps`, `rescue` and `always`. Children run on the group's hosts or a subset of them. */
   readonly steps?: readonly StepSpec[]
@@ -65,7 +65,7 @@ export interface StepSpec {
     /** Parameters with their defaults. Null marks a required parameter. */
     readonly vars: { readonly [name: string]: Json }
     readonly with: { readonly [name: string]: Json }
-    /** True if a parameter that `with` does not set gets the value of the including file's variable of the same name. */
+    /** True if the step file inherits the including file's variables. Values under `with` take precedence. */
     readonly inherits?: true
     /** Prefix for the names under the step file's `facts:`, such as 'disk-check:', which keeps each include's names unique. */
     readonly factPrefix: string
@@ -135,15 +135,15 @@ export interface FactSpec extends CommandLine {
   readonly secret?: true
   /** Step, step group or component (such as 'ucp') that must be finished before this command can run. */
   readonly after?: string
-  /** Key path of this query's definition, for error messages. Absent if it is defined in the playbook's own `facts:`. */
+  /** Where this entry is defined, for error messages. Absent for an entry in the playbook's own `facts:` section. */
   readonly path?: Path
-  /** If an included step file defines this query: the prefix that was added to the query's name, such as 'disk-check:'. */
+  /** The prefix that makes the name unique if it comes from an included step file, such as 'disk-check:'. */
   readonly prefix?: string
-  /** Set if the value is not one command's output, but is built from a group's `outputs` or from a loop's per-item outputs. */
+  /** Set if the value combines the outputs of several commands: the steps of a group, or the iterations of a loop. */
   readonly madeOf?: 'outputs' | 'items'
 }
 
-/** A read-only command that tests a condition. It must print `output` or, if that is absent, exit with code 0. */
+/** A read-only command that tests a condition. It passes by printing `output` if that is set, or by exiting with code 0. */
 export interface CheckCommandSpec extends CommandLine {
   readonly output?: Interpolated
 }
@@ -189,7 +189,7 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly keep?: readonly string[]
   /** True for an executable file in a copied folder. If the file does not exist on the host yet, it gets mode 0755. */
   readonly isExecutable?: true
-  /** For a `source` path that contains `${{ … }}` expressions: the path, and all local files that could match. */
+  /** The local files that `source` could refer to, if its path contains `${{ … }}` expressions. */
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }
 

@@ -39,8 +39,8 @@ export interface Topology {
   /** DTR replicas and swarm nodes that the playbook marks for removal. */
   readonly absent?: AbsentSpec
   /**
-   * Dead machines that other machines replace. They are removed from the load balancers, the registry and custom services. This
-   * is filled in when the cluster is diagnosed, and never comes from the playbook.
+   * Dead machines that are being replaced, and must be removed from the load balancers, the registry and custom services.
+   * This comes from diagnosing the cluster, never from the playbook.
    */
   readonly givenUp?: readonly (Machine & { readonly successors?: readonly Machine[] })[]
   /** Machines that were removed from the playbook, but are still running one of the services under `services:`. */
@@ -104,7 +104,7 @@ export interface SelectedScope {
   readonly tags?: readonly string[]
   /** The tags of `--skip-tags`. */
   readonly skippedTags?: readonly string[]
-  /** What `--tags`, `--skip-tags` and `--limit` leave out, for display. */
+  /** The steps and hosts that `--tags`, `--skip-tags` and `--limit` exclude. Used for display. */
   readonly leftOut?: PlanSelection['leftOut']
 }
 
@@ -144,10 +144,10 @@ export interface BackupSpec {
 export interface Acceptance {
   readonly code: string
   readonly reason: string
-  /** If set, the error or warning is accepted just for the Docker volume with this name. */
+  /** Limits this `accept` entry to the Docker volume with this name. */
   readonly volume?: string
   readonly query?: string
-  /** If set, the error or warning is accepted just for the data on this host. */
+  /** Limits this `accept` entry to the data on one host. */
   readonly host?: string
 }
 
@@ -178,7 +178,7 @@ export interface SshSpec {
   readonly passphrase?: SecretReference
   /** Host key fingerprints recorded at plan time, such as 'ssh-ed25519 SHA256:…'. Hosts must still present these keys. */
   readonly pins?: { readonly [host: HostName]: string }
-  /** For each host, which of SSH user and port the playbook leaves unset. The user's SSH config file may supply those. */
+  /** The SSH settings that the playbook does not specify for each host. They may come from the user's SSH config file. */
   readonly open?: { readonly [host: HostName]: readonly ('user' | 'port')[] }
 }
 

@@ -6,8 +6,8 @@ import type { Topology } from './topology.ts'
 const READS_ANY_VARIABLE = /\bvars *(?:[[|),]|\}\}|-?%\})|\bin +vars\b(?!\.)/
 
 /**
- * Lists the variables passed with `--set` that the playbook never uses. In an included step file, `vars.NAME` means that file's
- * own parameter, so it does not count as a use. Reading the variable through a host (`….vars.NAME`) does count.
+ * Lists the variables passed with `--set` that the playbook never uses.
+ * `vars.NAME` in an included step file is not a use, because it refers to that file's own parameter.
  */
 export function listUnreadSetNames(
   playbook: Playbook,
@@ -32,7 +32,7 @@ export function listUnreadSetNames(
   return [...names].filter(name => !isRead(name))
 }
 
-/** Lists the parameters of included step files that get their value from the playbook's variables because of `inherit: true`. */
+/** Lists the playbook variables that included step files receive through `inherit: true`. */
 function listInheritedNames(specs: readonly StepSpec[]): readonly string[] {
   return specs.flatMap(({ uses, steps = [] }) => {
     if (uses === undefined) return listInheritedNames(steps)

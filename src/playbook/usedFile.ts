@@ -63,12 +63,11 @@ export function loadStepFile(
       report('RB0226', [...path, 'with', name], `${file} has no '${name}'`, help)
     }
   const isMissing = (name: string): boolean => vars[name] === null && !Object.hasOwn(passedVars, name)
-  // With `inherit`, a parameter may have a value on some hosts but not on others. So a missing value is not reported here, but
-  // later, when a step uses the parameter.
+  // An inherited parameter may be set on some hosts only, so it is checked later, when a step uses it.
   const missing = inherit ? [] : Object.keys(vars).filter(isMissing)
   for (const name of missing)
     report('RB0226', here, `${file} needs '${name}'`, "add it under 'with', or add 'inherit: true'")
-  // An error has already been reported for each missing parameter. Set them to '', so that their uses cause no further errors.
+  // The missing parameters were reported above. Set them to '' to avoid follow-up errors.
   return {
     file,
     vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) },

@@ -8,7 +8,7 @@ import { type NamedValues, overlayValues, wrapFileChoice } from '../plan/valuesB
 /** Variables defined in one place: a `vars` section or a variable file. */
 export interface Layer {
   readonly values: NamedValues
-  /** Key path at which the variables are defined, in the included file if there is one, or else in the playbook. */
+  /** Key path of the variables within the file that defines them. */
   readonly path: Path
   readonly source?: Source
 }

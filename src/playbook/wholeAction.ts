@@ -18,9 +18,8 @@ export interface ActionError {
 const nowhere = { start: 0, end: 0 }
 
 /**
- * An action can be one expression, such as `package: ${{ vars.list }}`. Returns the setting that a resulting string or list is
- * assigned to, such as 'names'. Commands have no such setting, because a computed string must not run as a script unless the
- * playbook explicitly gives it as `shell`.
+ * Returns the key that an action's shorthand stands for, such as 'names' for `package: ${{ vars.list }}`.
+ * Commands have no such shorthand, so that a computed string never runs as a script without an explicit `shell` key.
  */
 export function findShortKey(kind: WholeAction['kind']): string | undefined {
   return kind === 'command' ? undefined : IMPLIED_KEY_BY_SCHEMA[`${kind}Action`]

@@ -45,7 +45,7 @@ const commentOutYamlDirective = (text: string) => text.replace(/^((?:[ \t]*(?:#.
  * converted values, so callers never share mutable objects.
  */
 const tryParseDocumentOnce = cacheByText(tryParseDocument)
-/** A syntax tree needs many times the memory of its text. */
+/** Longer files are not cached, because a syntax tree takes far more memory than its text. */
 const MAX_CACHED_LENGTH = 20_000
 
 function tryParseDocument(text: string): ReturnType<typeof parseDocument> | undefined {
