@@ -26,14 +26,14 @@ export const backupsDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'The restic repository is on the same disk as the data that it backs up',
-    why: "The restic repository is on the same file system as the host's operating system, volumes or images. Losing that disk would therefore destroy the backups too. This happens if nothing is mounted at the folder in `backup.restic.repository`. For the backup that creates the repository, this is only a warning.",
+    why: "The restic repository is on the same file system as the host's operating system, volumes or images. Losing that disk would therefore destroy the backups too. This happens if nothing is mounted at the folder in `backup.restic.repository`. The first backup, which creates the repository, gets only a warning.",
     fix: "Move the repository's folder to a file server or another disk, and mount that at the same path on every host with data. Or name a repository on another machine, and make a backup.",
   },
   RB0579: {
     severity: 'warning',
     acceptable: true,
     title: 'The backup could not be found in the backup store',
-    why: '`runbook status` could not find the backup in the backup store, so a restore may be impossible. The store is unreadable, its keys are missing, or a local backup folder does not contain the backup. `status` reports AT RISK in each case.',
+    why: '`runbook status` could not find the backup in the backup store, so a restore may be impossible. Either the store is unreadable, its access keys are missing, or a local backup folder does not contain the backup. `status` reports AT RISK in each case.',
     fix: 'Make the backup store readable from this machine, or make a new backup. If `status` runs on a machine without access to the store, accept this warning. Then schedule `runbook backup verify FILE` on the machine that makes the backups.',
   },
   RB0539: {
@@ -53,7 +53,7 @@ export const backupsDocs = {
   RB0553: {
     severity: 'error',
     title: 'The only backup that contains the lost data is damaged',
-    why: 'The only backup that contains the lost data is damaged. `backup verify` or `restore` found that one of its files is missing, truncated or changed. A damaged backup counts neither as a recent backup nor towards the number of backups to `keep`. Except in a dry run, the damage is recorded in the backup store, and `runbook backup list FILE` shows it. A wrong key or a broken connection does not count as damage.',
+    why: 'The only backup that contains the lost data is damaged. `backup verify` or `restore` found that one of its files is missing, truncated or changed. runbook ignores a damaged backup when it looks for a recent backup, and when it counts the backups to `keep`. The damage is recorded in the backup store, where `runbook backup list FILE` shows it. A dry run records nothing. A wrong key or a broken connection does not count as damage.',
     fix: 'Replace the damaged file from another copy of the backup store. Then run `runbook backup verify FILE --backup NAME`, which clears the record of the damage. A volume or service whose own file is intact can still be restored, with `--volume` or `--service`. To continue without the data, accept the error that blocks `apply`.',
   },
   RB0869: {
@@ -61,7 +61,7 @@ export const backupsDocs = {
     means: 'backupRequired',
     title: 'The plan makes an irreversible change, and there is no recent backup',
     acceptable: true,
-    why: "The plan makes an irreversible change, and there is no recent backup to return to. runbook requires a verified backup of the running versions that is newer than `backup.maxAgeHours`. `apply` also checks that the backup is still in the store, but only warns if the store is unreachable. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup.",
+    why: "The plan makes an irreversible change, and there is no recent backup to return to. The backup must be verified, match the running versions, and be newer than `backup.maxAgeHours`. It must also still be in the backup store. If the store is unreachable, `apply` only warns. A playbook without a `backup:` section is exempt from this check, except when it switches the registry's storage.",
     fix: 'Run `runbook backup create FILE`, then repeat the command. If no backup is needed, accept this error and give the reason.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
@@ -69,7 +69,7 @@ export const backupsDocs = {
     severity: 'error',
     title: 'The cluster or its images are lost, but can be restored from a backup',
     acceptable: true,
-    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That empty cluster would block a later restore, and its backups would replace the good backups. After `runbook reset` this is only a warning.',
+    why: 'The cluster or its registry images are gone, but a complete backup exists. `runbook apply` does not restore backups: it would install a new, empty cluster. That empty cluster would block a later restore, and its backups would replace the good backups. If you emptied the hosts with `runbook reset`, this is only a warning.',
     fix: 'Run the `runbook restore` command that the message shows. If the image storage is merely unmounted, mount it first. To start with an empty cluster, accept this error with a reason. Delete that `accept` entry after the installation, because it would hide the next loss.',
   },
   RB1121: {
@@ -82,20 +82,20 @@ export const backupsDocs = {
   RB1122: {
     severity: 'warning',
     title: 'Images were lost, and this plan does not bring them back',
-    why: "The registry has lost images, and this plan does not bring them back. Either runbook's test images are gone from the storage, a backup found images missing, or a recovery ended with missing tags. The loss is recorded on the registry's hosts, so neither this run nor new pushes can hide it.",
+    why: "The registry has lost images, and this plan does not bring them back. Either runbook's test images are gone from the storage, a backup found images missing, or a recovery ended with missing tags. The loss is recorded on the registry's hosts, so runbook still reports it after this run and after new pushes.",
     fix: '`runbook status FILE` says whether the images are still missing, and how to bring them back.',
   },
   RB1123: {
     severity: 'error',
     title: 'The registry has lost images',
     acceptable: true,
-    why: "The registry has lost images. Either some tags have missing manifests or layers, the storage was wiped, or more than half of the last good backup's tags are gone. Until the images are back or you accept this error, `status` pulls every tag, and every new backup is marked as bad. A bad backup never replaces an older backup, and `restore` uses it only if you name it with --backup. The loss is recorded on the registry's hosts, in /var/lib/runbook/lost-images.NAME.json. If only `status` has seen broken tags, the loss is not recorded until the next backup.",
+    why: "The registry has lost images. Either some tags have missing manifests or layers, the storage was wiped, or more than half of the last good backup's tags are gone. Until the images are back or you accept this error, `status` pulls every tag, and every new backup is marked as bad. A bad backup never replaces an older backup, and `restore` uses it only if you name it with --backup. The loss is recorded on the registry's hosts, in /var/lib/runbook/lost-images.NAME.json. `status` does not record broken tags itself; the next backup records them.",
     fix: 'If the storage is merely unmounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the backup, and the restore keeps newer tags. Otherwise push the images again. If the images are gone for good, accept this error, run `runbook apply FILE`, delete the broken tags, and make a backup. Then delete the `accept` entry, because it would hide the next loss.',
   },
   RB1124: {
     severity: 'note',
     title: 'runbook could not check whether your images are still in the registry',
-    why: "runbook could not check whether the registry has lost images. The check lists the repositories, and pulls some of their tags with the playbook's login. The check fails if the registry does not list its repositories in time. It also fails if the registry is empty, and runbook cannot read the backup store to see whether it ever had images. A backup made without this check does not replace older backups. However, older backups are still deleted if the only obstacle is a missing password, or a missing permission to list tags.",
+    why: "runbook could not check whether the registry has lost images. The check lists the repositories, and pulls some of their tags with the playbook's login. The check fails if the registry does not list its repositories in time. It also fails if the registry is empty, and runbook cannot read the backup store to see whether it ever had images. After a failed check, a new backup does not cause older backups to be deleted. The exception is a check that failed just because it had no password, or no permission to list tags.",
     fix: "If the registry uses a token server, give the playbook's account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises.",
   },
 } satisfies FindingDocs

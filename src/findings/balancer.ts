@@ -36,7 +36,7 @@ export const balancerDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'rebuild'],
     title: 'This network does not let the shared IP address move between hosts',
-    why: "This network does not let the load balancers' shared IP address move between hosts, so failover would not work. Most cloud networks have this limit. Once keepalived is set up, runbook tests the address in every plan. Before keepalived is set up, it reports an error on AWS, Azure and Google Cloud, and a warning on some other providers.",
+    why: "This network does not let the load balancers' shared IP address move between hosts, so failover would not work. Most cloud networks have this limit. Once keepalived is set up, runbook tests the address in every plan. Until then, runbook judges by the cloud provider: AWS, Azure and Google Cloud get an error, and some other providers get a warning.",
     fix: "Ask your cloud provider to allow the shared IP address on all load balancers (in OpenStack: allowed address pairs). Or put the provider's load balancer in front of them, or use a DNS name with health checks. If your own automation moves the address at the provider, accept this error; runbook then does not test the address.",
     acceptable: true,
     sources: [

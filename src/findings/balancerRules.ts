@@ -22,7 +22,7 @@ export const balancerRulesDocs = {
   RB0603: {
     severity: 'warning',
     title: "The load balancer runs on one of the cluster's own hosts",
-    why: "The load balancer runs on one of the cluster's own hosts. If that host fails, clients also lose access to all other members. The vendor's reference architecture uses separate load balancer hosts.",
+    why: "The load balancer runs on one of the cluster's own hosts. If that host fails, clients cannot reach the cluster's other hosts either. The vendor's reference architecture uses separate load balancer hosts.",
     fix: 'Put the load balancer on its own host.',
     acceptable: true,
     sources: ["Docker's knowledge base: Docker EE best practices"],

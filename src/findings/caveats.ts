@@ -7,7 +7,7 @@ export const caveatDocs = {
     blocks: ['apply'],
     isRisk: true,
     title: 'Output from a host could be executed as shell code',
-    why: "A step uses a host's output (a value from `facts`) in a place where it could run as shell code. runbook normally quotes such a value in a `shell` script, so that it stays one word. Quoting is impossible in text that a second program runs (`sh -c`, `su -c`, `ssh`, `eval`, `python -c`), in a here-document, and between backticks. It is also impossible after an expression has combined the value with other text. In those places, runbook refuses a value with a space, quote or semicolon, because it would change the command. A value that is only read during the run is always refused there, and also as a program name or in the `stdin` of a shell.",
+    why: "A step uses a host's output (a value from `facts`) in a place where it could run as shell code. runbook normally quotes such a value in a `shell` script, so that it stays one word. Quoting is impossible in text that a second program runs (`sh -c`, `su -c`, `ssh`, `eval`, `python -c`), in a here-document, and between backticks. It is also impossible after an expression has combined the value with other text. In those places, runbook refuses a value with a space, quote or semicolon, because it would change the command. A value that is not known until the run cannot be checked in advance, so it is never allowed in those places. Nor may it be used as a program name, or as the `stdin` of a shell.",
     fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: pass the value as an argument of the script, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`. To insert a list as separate words, write `${{ facts.files.map(name, quote(name)).join(" ") }}`.',
     acceptable: true,
   },
@@ -26,7 +26,7 @@ export const caveatDocs = {
     isRisk: true,
     acceptable: true,
     title: 'A pending `onChange` step was renamed or deleted before it could run',
-    why: 'A pending `onChange` step, such as a restart, was renamed or deleted before it could run. An earlier run triggered the step, but ended before running it. runbook cannot tell what to run instead, because the same change now triggers no step, or several.',
+    why: 'A pending `onChange` step, such as a restart, was renamed or deleted before it could run. An earlier run triggered the step, but ended before running it. runbook cannot tell which step has replaced it, because the playbook now has either no step or several steps with that trigger.',
     fix: 'Give the step its old name back for one `apply`. Or do its work yourself and accept this error; the next `apply` then discards the action.',
   },
   RB0973: {
@@ -125,13 +125,13 @@ export const caveatDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A package upgrade skips some packages',
-    why: 'A package `upgrade` skips some packages, so security fixes may be missing afterwards. Docker Engine and containerd are skipped because upgrading them restarts containers. A security fix cannot be installed if its package is held, pinned or excluded, or if it would remove another package. zypper lists further fixes only after it has upgraded itself. Amazon Linux 2023 lists no fixes while it is locked to one release. An unreadable package source is skipped if the package manager allows that. If no skipped package has a known security fix, this warning is only a note.',
+    why: 'A package `upgrade` skips some packages, so security fixes may be missing afterwards. Docker Engine and containerd are skipped because upgrading them restarts containers. A security fix cannot be installed if its package is held, pinned or excluded, or if it would remove another package. zypper lists further fixes only after it has upgraded itself. Amazon Linux 2023 lists no fixes while it is locked to one release. An unreadable package source is skipped if the package manager allows that. This is only a note if runbook knows of no security fix for the skipped packages.',
     fix: 'To upgrade Docker Engine, raise `docker.version`, or name its packages in a step with `state: latest`. If a package is held, remove the hold. If zypper has upgraded itself, apply again.',
   },
   RB1276: {
     severity: 'note',
     title: 'needrestart restarts services after an upgrade',
-    why: 'A package upgrade may restart services on this host, because needrestart restarts every service that uses an upgraded library. The plan therefore counts the upgrade as an interruption, and upgrades the members of a cluster one at a time. runbook suspends needrestart for all other package installations.',
+    why: 'A package upgrade may restart services on this host, because needrestart restarts every service that uses an upgraded library. The plan therefore counts the upgrade as an interruption, and upgrades the members of a cluster one at a time. When a step installs packages without an upgrade, runbook suspends needrestart.',
     fix: "No action is needed. To control the restarts yourself, set `$nrconf{restart} = 'l';` in /etc/needrestart/conf.d and restart the services in steps of your own.",
   },
   RB1277: {

@@ -25,7 +25,7 @@ export const clusterRulesDocs = {
     means: 'poorMemberCount',
     severity: 'warning',
     title: 'The swarm has an even number of managers',
-    why: 'The swarm has an even number of managers, which tolerates no more failures than one manager fewer. A swarm needs more than half of its managers to be up. Two managers tolerate no failure, and four tolerate only one, the same as three.',
+    why: 'The swarm has an even number of managers, so one of them adds no fault tolerance. A swarm needs more than half of its managers to be up. Two managers tolerate no failure, and four tolerate only one, the same as three.',
     fix: 'Use 1, 3, 5 or 7 managers. `apply` refuses to create an even number of managers, but works on a cluster that already has an even number, for example after losing a manager. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     acceptable: true,
     sources: [
@@ -50,8 +50,8 @@ export const clusterRulesDocs = {
   },
   RB0325: {
     severity: 'warning',
-    title: 'Only one of UCP and the registry is highly available',
-    why: 'Only one of UCP and the registry is highly available, so a single host failure can still cause an outage. The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
+    title: 'Either UCP or the registry is not highly available',
+    why: 'UCP is highly available but the registry is not, or vice versa, so a single host failure can still cause an outage. The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
     fix: 'Use three managers and three registry replicas, or accept this warning with a reason.',
     acceptable: true,
     sources: [
@@ -60,8 +60,8 @@ export const clusterRulesDocs = {
   },
   RB0326: {
     severity: 'warning',
-    title: 'Most of the managers are in a single site',
-    why: "Too many of the swarm's managers are in a single site. If that site fails, the swarm loses its quorum. Spread the managers over three sites: one per site for 3 managers, 2-2-1 for 5, or 3-2-2 for 7.",
+    title: 'The swarm would lose its quorum if one site failed',
+    why: "At least half of the swarm's managers are in one site. If that site fails, the swarm loses its quorum. Spread the managers over three sites: one per site for 3 managers, 2-2-1 for 5, or 3-2-2 for 7.",
     fix: 'Move managers to other sites. Three sites are needed, because with two, one site always has at least half of the managers.',
     acceptable: true,
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],

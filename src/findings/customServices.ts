@@ -39,7 +39,7 @@ export const customServiceDocs = {
     blocks: ['apply', 'restore'],
     acceptable: true,
     title: 'The plan would stop a member of a service while another may be unhealthy',
-    why: 'The plan would stop one member of a service while another member may be unhealthy. That other member is running, but its health check fails or does not answer, or it refuses the test client. No step of the plan restarts that member. The health command may be wrong, in which case runbook cannot count the quorum. Or an earlier run of the same change broke that member, and this run would break the next member.',
+    why: 'The plan would stop one member of a service while another member may be unhealthy. That other member is running, but its health check fails or does not answer, or it refuses the test client. No step of the plan restarts that member. There are two likely causes. (1) The health command is wrong, so runbook cannot count the healthy members. (2) An earlier run of this change broke that member, and this run would break the next member too.',
     fix: 'Correct the health command, or repair the member. `--without HOST` leaves one member as it is. If the service is really down, stop its unit on all members: the next `apply` then starts them together.',
   },
   RB1425: {
@@ -62,7 +62,7 @@ export const customServiceDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service has lost its data, which can be restored from a backup',
-    why: 'A service has lost its data, so `apply` would start it empty. runbook reports this in any of three cases. (1) Too few members for a quorum still have the systemd unit and a non-empty data folder. (2) A restore of the service is unfinished. (3) All members belong to a different cluster than runbook has recorded. Even a healthy member counts as empty if its `identity` command used to print a cluster and now prints nothing.',
+    why: 'A service has lost its data, so `apply` would start it empty. runbook reports this in any of three cases. (1) So many members have lost their systemd unit or their data that the others cannot form a quorum. (2) A restore of the service is unfinished. (3) All members belong to a different cluster than runbook has recorded. A member also counts as empty if its `identity` command no longer prints a cluster id, even if the member is healthy.',
     fix: 'Run the restore command that the message shows; on new hosts, the service briefly runs without data. Members that still have files may have newer data than the backup. If the service has a `bootstrap` command, you can accept this error for one `apply` to continue from the newest member. To start afresh without the data, accept this error for one `apply`, and after an unfinished restore also delete /var/lib/runbook/restores/NAME on the members.',
   },
   RB1428: {
@@ -78,7 +78,7 @@ export const customServiceDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A service has a member that the playbook does not list',
-    why: "The service's `members.list` command shows a member that is not in the playbook. runbook removes members only on request, so this member may still count towards the quorum. runbook can see whether it is running only if its host is listed under `hosts`.",
+    why: "The service's `members.list` command shows a member that is not in the playbook. runbook removes members only on request, so this member may still count towards the quorum. To see whether the member is running, runbook needs its host to be listed under `hosts`.",
     fix: 'To remove the member, run `runbook apply FILE --prune`. To keep it, add its host to the service again.',
   },
   RB1430: {
@@ -100,8 +100,8 @@ export const customServiceDocs = {
     severity: 'error',
     blocks: ['apply'],
     acceptable: true,
-    title: 'A service cannot be started while a member does not answer',
-    why: "A service cannot be started, because one member does not answer and no other member is known to be healthy. The unreachable member may have the newest data, or already run a cluster. runbook therefore does not run the service's `bootstrap` command on any host. With a healthy member, runbook would instead start the stopped members, and restart the healthy member last.",
+    title: 'A service cannot be started, because one of its members is unreachable',
+    why: "A service cannot be started, because one member does not answer and no other member is known to be healthy. The unreachable member may have the newest data, or already run a cluster. runbook therefore does not run the service's `bootstrap` command on any host. Once one member is healthy, runbook can start the stopped members, and restarts the healthy member last.",
     fix: "Bring the unreachable host back. If it is gone for good, remove it from the service's hosts; any data that only this host had is then lost.",
   },
 } as const satisfies HostFindingDocs

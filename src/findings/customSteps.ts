@@ -83,7 +83,7 @@ export const customStepsDocs = {
   RB0912: {
     severity: 'note',
     means: 'skippedStep',
-    title: 'A step is skipped because its `before` or `after` key names a step that is not in this plan',
+    title: 'A step is skipped, because its `before` or `after` step is not in this plan',
     why: 'A step is skipped, because its `before` or `after` key names a type of step that this plan does not contain.',
     fix: 'No action is needed if the step should be skipped. Otherwise name the product (such as UCP) instead of a step type, because the product is part of every plan.',
   },
@@ -135,7 +135,7 @@ export const customStepsDocs = {
   RB0921: {
     severity: 'error',
     title: "A step uses a value from the playbook's `facts:` section before it is available",
-    why: "A step uses a value from `facts:` before that value is available. An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths and names cannot use it either, because the plan must know them in advance. `startTime()` is also unknown until the run: you can insert it into text, but not compare it or compute with it. A `forEach` loop can use a value with `after`, and the same limits then apply to its `item`. That loop runs separately on each host. The loop cannot be inside another loop of this kind, in a group with `retries`, or under `rescue` or `always`. The loop's steps cannot select their own hosts, use `onChange`, or stop a cluster member.",
+    why: "A step uses a value from `facts:` before that value is available. An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths and names cannot use it either, because the plan must know them in advance. `startTime()` is also unknown until the run: you can insert it into text, but not compare it or compute with it. A `forEach` loop can iterate over a value that is read during the run. Its `item` then has the same limits as that value, and the loop runs separately on each host. Such loops cannot be nested, be in a group with `retries`, or be under `rescue` or `always`. The loop's steps cannot select their own hosts, use `onChange`, or stop a cluster member.",
     fix: "Move the step after the step that the `facts:` entry names in `after`. Use the value only in `forEach`, `when`, a command's argv, env and stdin, an `http` request, a file's content, a template's variables or a message. Only `forEach`, `when`, `assert` and messages can compute with the value.",
   },
   RB0922: {
@@ -182,7 +182,7 @@ export const customStepsDocs = {
   },
   RB0960: {
     severity: 'note',
-    title: 'A step deletes data, but its `risk:` key does not say irreversible',
+    title: 'A step deletes data, but is not marked `risk: irreversible`',
     why: 'A step deletes a file, folder, user, group or package, but its `risk:` key does not say `irreversible`. `runbook rollback` cannot undo a deletion, so runbook treats the step as irreversible anyway.',
     fix: 'Delete `risk:` from the step.',
   },
@@ -240,7 +240,7 @@ export const customStepsDocs = {
     severity: 'error',
     acceptable: true,
     title: 'The plan repeats steps that a failed run had already completed',
-    why: 'The plan repeats steps that the last run had already completed before it failed. Repeating steps can do harm: a second safety copy may overwrite the first, for example. runbook refuses the plan if the playbook is a procedure (docs/procedures.md), or if a repeated step has `risk: irreversible`. A procedure gets only a warning if its completed steps have changed since, and none of them was irreversible. The same rules apply to `resume --replan`, and to a later pull request after a failed `ci apply`. runbook also refuses a plan that would resend a `POST` or `PATCH` without `repeatable: true`. The same goes for restarting a group whose cleanup ran after an irreversible step had completed or failed. These last two checks do not apply to that later pull request. Closing the failed run with `repair` does not lift the refusal.',
+    why: 'The plan repeats steps that the last run had already completed before it failed. Repeating steps can do harm: a second safety copy may overwrite the first, for example. runbook refuses the plan in four cases. (1) A repeated step has `risk: irreversible`. (2) The playbook is a procedure (docs/procedures.md). A procedure gets just a warning if you have since edited a completed step, and no completed step is irreversible. (3) The plan would resend a `POST` or `PATCH` that has no `repeatable: true`. (4) The plan would restart a group that has already run an irreversible step and its cleanup, even if that step failed. With `resume --replan`, cases 1 and 2 are warnings. For a later pull request after a failed `ci apply`, all four cases are warnings. Closing the failed run with `repair` does not lift the refusal.',
     fix: 'Run `runbook resume --edited` to continue at the failed step with the playbook as it is now. If you mean to start again, run `runbook abandon` first. On another machine, add `--from-host HOST FILE` to either. If every step is safe to repeat, accept this error.',
   },
   RB0970: {

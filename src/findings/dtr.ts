@@ -28,7 +28,7 @@ export const dtrDocs = {
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
   RB0833: {
-    title: "UCP's certificate moves to a new CA, but DTR cannot be switched to that CA safely",
+    title: "DTR cannot be switched to UCP's new CA without an outage",
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'UCP would get a certificate from a new CA, but runbook cannot switch DTR to that CA without an outage. DTR logins fail until DTR trusts the new CA. To avoid that outage, `runbook apply` points DTR at a UCP manager that already has the new certificate. This needs at least two managers, and DTR must report which manager it uses.',
@@ -112,7 +112,7 @@ export const dtrDocs = {
     title: 'The images were not completely copied to the new storage',
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: 'The images were not completely copied to the new storage: some files are missing or have a different size. Pulls of those images would fail after the switch, although the playbook confirms the copy by accepting RB0858. With `dtr.moveImages`, this error instead means that the copying replica cannot read one of the two storages.',
+    why: 'The images were not completely copied to the new storage: some files are missing or have a different size. The playbook accepts RB0858 to confirm that the copy is complete, but pulls of these images would fail after the switch. If runbook copies the images itself (`dtr.moveImages`), this error means that a replica cannot read the old or the new storage.',
     fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch.',
   },
   RB0874: {
@@ -125,7 +125,7 @@ export const dtrDocs = {
   RB0878: {
     severity: 'warning',
     title: 'A healthy replica is listed both under `dtr.replicas` and under `absent`',
-    why: 'A healthy DTR replica is listed under both `dtr.replicas` and `absent`, which has no effect. runbook rebuilds a replica in both lists only if it is unhealthy.',
+    why: 'A healthy DTR replica is listed under both `dtr.replicas` and `absent`, which has no effect. Listing a replica in both places asks runbook to rebuild it, but runbook rebuilds only unhealthy replicas.',
     fix: 'To remove it, delete it under `dtr.replicas`. To keep it, delete its id under `absent.replicas`.',
   },
   RB0879: {
@@ -259,7 +259,7 @@ export const dtrDocs = {
     sources: ["Output of DTR's bootstrapper, captured by its users"],
   },
   RB0893: {
-    title: 'Cannot tell whether DTR replicas that are not in the playbook belong to this registry',
+    title: 'Some unlisted DTR replicas may belong to this registry',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'Some hosts run DTR replicas that the playbook does not list. runbook cannot tell whether they belong to this DTR cluster, so it cannot calculate the quorum.',
@@ -329,7 +329,7 @@ export const dtrDocs = {
     title: "DTR's logins depend on one manager",
     severity: 'warning',
     acceptable: true,
-    why: "DTR checks every login at the address of a single UCP manager. While that manager is down, pushes and private pulls fail, although no quorum is lost. `runbook apply` fixes this by pointing DTR at the load balancer's name for UCP. The playbook must have that name, and every replica must be able to use it. That change is tried up to four times if the load balancer cuts the installer's connection.",
+    why: "DTR checks every login at the address of a single UCP manager. While that manager is down, pushes and private pulls fail, although no quorum is lost. `runbook apply` fixes this by pointing DTR at the load balancer's name for UCP. The playbook must have that name, and every replica must be able to use it. The load balancer may cut the DTR installer's connection during this change, so runbook makes up to four attempts.",
     fix: "Set `loadBalancer.ucp`. Its name must be in UCP's certificate, and in DNS, because containers do not read the host's /etc/hosts. Every replica must reach its port, and the load balancer must pass TLS through. Then run `runbook apply`. If DTR does not report which address it uses, put UCP's CA certificate into the shell variable CA, and run: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://NAME:PORT --ucp-ca \"$CA\" --existing-replica-id ID.",
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
@@ -344,7 +344,7 @@ export const dtrDocs = {
     title: 'DTR checks logins at an address that the playbook does not name',
     severity: 'warning',
     acceptable: true,
-    why: "DTR checks logins at a UCP address that the playbook does not name. The address belongs neither to a manager nor to `loadBalancer.ucp`, and may be a load balancer of your own, or one that was removed from the playbook. runbook does not change the address while logins work. However, any change to DTR's settings points DTR at one manager, and runbook cannot point it back.",
+    why: "DTR checks logins at a UCP address that the playbook does not name. The address is not a manager's, and not in `loadBalancer.ucp`. It may belong to a load balancer that the playbook does not manage. runbook does not change the address while logins work. However, the next change to DTR's settings replaces this address with a single manager's address, and runbook cannot undo that.",
     fix: 'To keep that load balancer, declare it as `loadBalancer.ucp`, with `kind: external` if you manage it yourself. To retire it, switch it off at a quiet time and run `runbook apply`. Logins fail until DTR is pointed at a manager.',
   },
 } satisfies HostFindingDocs

@@ -61,8 +61,8 @@ export const hostsDocs = {
   RB0247: {
     severity: 'warning',
     acceptable: true,
-    title: 'A known host has a new address, and counts as a replaced machine',
-    why: 'The playbook gives a known host a new address, so runbook treats it as a replaced machine. The swarm or HAProxy still knows the host at its old address. The plan sets up the machine at the new address instead. The old machine is not contacted, and data on its disks is not copied.',
+    title: "A host's address has changed, so runbook treats the host as a new machine",
+    why: "A host's address in the playbook has changed, so runbook assumes that a new machine has replaced the old machine. The swarm or HAProxy still knows the host at its old address. The plan sets up the machine at the new address. The old machine is not contacted, and data on its disks is not copied.",
     fix: 'If the machine was replaced, switch off the old one and apply. Otherwise correct the address, in the playbook or in the file of `hostsFrom`.',
   },
   RB0801: {
@@ -156,7 +156,7 @@ export const hostsDocs = {
     severity: 'warning',
     title: 'Some hosts are excluded from this run',
     means: 'hostsLeftOut',
-    why: "Some hosts are excluded from this run, so they are not contacted or changed. Quorum checks count them as down. Hosts are excluded by `--without`, `--limit` or `--only`, and a backup also excludes unreachable hosts that it does not need. If the plan restores a service's quorum, restarts that would break it again are postponed until these hosts are back.",
+    why: "Some hosts are excluded from this run, so they are not contacted or changed. Quorum checks count them as down. Hosts are excluded by `--without`, `--limit` or `--only`, and a backup also excludes unreachable hosts that it does not need. runbook may postpone a service's restarts until these hosts are back, so as not to break a quorum that the plan has just restored.",
     fix: 'When the excluded hosts are back, run the same command without the flag that excluded them, to finish the work.',
   },
   RB0861: {
@@ -171,7 +171,7 @@ export const hostsDocs = {
     blocks: ['apply', 'restore', 'recover'],
     title: 'A step would make the cluster lose its quorum',
     acceptable: true,
-    why: 'A step would stop a cluster member while another member is down, so the cluster would lose its quorum. The cluster would stop serving, and writes in progress could be lost. The other member is either down already, or stopped by an earlier step. For a healthy cluster of one or two members, runbook only shows the risk, because any stop breaks its quorum.',
+    why: 'A step would stop a cluster member while another member is down, so the cluster would lose its quorum. The cluster would stop serving, and writes in progress could be lost. The other member is either down already, or stopped by an earlier step. In a healthy cluster of one or two members, this is unavoidable, so runbook shows the risk but allows the step.',
     fix: 'First bring back the member that is down. If an earlier step stops it, add a step that starts it again. If that is impossible, accept this error with your reason (`accept: [{code: RB0868, reason: …}]`). The step then runs alone, and the plan, the journal and the report give the reason.',
   },
   RB1144: {
@@ -187,7 +187,7 @@ export const hostsDocs = {
     title: "runbook could not read the cluster's state for the plan",
     severity: 'warning',
     means: 'clusterUnseen',
-    why: "runbook could not read the cluster's state, so it cannot tell what has to change. The hosts accept logins, but the queries about the swarm, UCP, DTR or the registry timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. `plan` shows steps only in its JSON output, and `apply` exits with code 11 without asking for confirmation. `apply --yes` continues after this warning, unless data or a quorum is at stake (RB1151). A step whose check gets no answer then fails without changing anything.",
+    why: "runbook could not read the cluster's state, so it cannot tell what has to change. The hosts accept logins, but the queries about the swarm, UCP, DTR or the registry timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. The planned steps are unreliable, so `plan` hides them, except in its JSON output. `apply` exits with code 11 without asking for confirmation. `apply --yes` continues after this warning, unless data or a quorum is at stake (RB1151). A step whose check gets no answer then fails without changing anything.",
     fix: 'Check the system load, Docker and the storage on the named hosts, then plan again. `--without HOST` plans for the other hosts.',
   },
   RB1151: {
@@ -292,7 +292,7 @@ export const hostsDocs = {
   RB1251: {
     severity: 'warning',
     title: "The playbook's custom steps stop all load balancers, or all registry hosts",
-    why: "The playbook's custom steps stop all load balancers, or all registry hosts, so clients get no service during that time. runbook normally stops these hosts one at a time. That is impossible if no later step starts them again, or if the start comes only after all of them have stopped.",
+    why: "The playbook's custom steps stop all load balancers, or all registry hosts, so clients get no service during that time. runbook normally stops these hosts one at a time. To do that, it needs a later step that starts each host again before the next host is stopped.",
     fix: 'Restart the unit instead, or start it again in a later step. The steps between the stop and the start must run on the same hosts. If the outage is intended, accept this warning.',
     acceptable: true,
   },
@@ -307,14 +307,14 @@ export const hostsDocs = {
   RB1253: {
     severity: 'warning',
     acceptable: true,
-    title: 'A custom step restarts a node, but runbook will not wait for a swarm service to recover',
-    why: "A custom step restarts a node, but runbook will not wait for one of the swarm services to recover. Normally, runbook waits until all services run again before it continues with the next host. A service that is already broken would block the run forever, so runbook neither moves it nor waits for it. runbook also does not wait for a service whose volume's disk might be mounted only after all hosts have restarted.",
+    title: 'After a node restart, runbook will not wait for a swarm service to recover',
+    why: "A custom step restarts a node, but runbook will not wait for one of the swarm services to recover. Normally, runbook waits until all services run again before it continues with the next host. A service that is already broken would block the run forever, so runbook neither moves it nor waits for it. runbook also does not wait for a service that may depend on a later step, such as the mount of its volume's disk.",
     fix: "If the broken service's remaining tasks must keep serving, repair the service first. If a later step mounts a service's disk, put that step and the restart into a group with `atOnce: 1`. If no manager answered, include a manager in the run.",
   },
   RB1254: {
     severity: 'warning',
     title: 'A swarm service still has a temporary constraint from an unfinished reboot',
-    why: 'A swarm service still has a temporary placement constraint, because the run that added it is unfinished or still in progress. Before a node goes down, runbook adds placement constraints that begin with `NODE.hostname`. These constraints keep services off that node, or on the node with their volumes.',
+    why: 'A swarm service still has a temporary placement constraint, because the run that added it was interrupted or is still in progress. Before a node goes down, runbook adds placement constraints that begin with `NODE.hostname`. These constraints move services off that node, and keep services with volumes where their data is.',
     fix: 'Bring the node back, then resume the run. `runbook apply` removes the constraints too, without restarting any task.',
   },
   RB1255: {
@@ -322,8 +322,8 @@ export const hostsDocs = {
     blocks: ['apply'],
     isRisk: true,
     acceptable: true,
-    title: 'A step may run on one host before the previous step has run on the others',
-    why: 'A step may run on one host before the previous step has run on the other hosts. The cause is a `when` that depends on a value that is only read during the run (an entry under `facts` with `after`). The condition could be true on any host, so runbook takes the cluster members down one at a time. Each host therefore runs all steps from the stop to the start before the next host begins.',
+    title: 'Steps may run in a different order across hosts',
+    why: 'A step may run on one host before the previous step has run on the other hosts. The cause is a `when` condition that cannot be evaluated until the run, because it uses an entry under `facts` with `after`. The condition could be true on any host, so runbook takes the cluster members down one at a time. Each host therefore runs all steps from the stop to the start before the next host begins.',
     fix: "If the order across hosts matters, as in a switchover, select the steps' hosts with `hosts`, or with an entry under `facts` that has no `after`. Otherwise accept this error.",
   },
   RB1256: {

@@ -43,12 +43,12 @@ export const operationsDocs = {
   RB1064: {
     severity: 'warning',
     title: 'runbook cannot tell what garbage collection will delete',
-    why: "runbook cannot tell what garbage collection will delete. The collector's dry run failed, or took longer than 25 seconds, which is normal for a large storage. The real garbage collection may take hours, and reports what it has deleted. Nothing is collected if the registry is missing on any of its hosts. If the registry is missing on all of them, this is an error.",
+    why: "runbook cannot tell what garbage collection will delete. The collector's dry run failed, or took longer than 25 seconds, which is normal for a large storage. The real garbage collection may take hours, and reports what it has deleted. You also get this warning if a registry host has no registry installed; the run then fails before it deletes anything. If no host has the registry installed, this is an error.",
     fix: 'To list the blobs that would be deleted, run the registry binary on the first registry host with `garbage-collect --dry-run /run/docker-registry/config.yml`.',
   },
   RB1065: {
     severity: 'note',
-    title: 'Manifests without a tag keep their layers',
+    title: 'Garbage collection does not free the layers of untagged manifests',
     why: 'Garbage collection keeps the layers of manifests that have no tag, so their space is not freed. These manifests can still be pulled by digest, as stack releases and rollbacks do. They are left behind when a tag is deleted or moved, or when a multi-platform image is deleted.',
     fix: 'If nothing pulls them any more, add `--untagged` to `runbook collect`.',
     sources: ['https://distribution.github.io/distribution/about/garbage-collection/'],

@@ -63,13 +63,13 @@ export const recoveryDocs = {
   RB1280: {
     severity: 'note',
     title: 'The repair ignores a playbook edit that was never applied',
-    why: "The playbook has an edit that was never applied, and this command ignores that edit. Repairs, restores, backups, garbage collections and drills follow the last applied playbook, provided that the healthy hosts match it. Each host records the applied settings in /var/lib/runbook/applied.NAME.json: members, versions, ports, node labels, the kind of load balancer and its shared IP address. Some settings are read from the running cluster instead: the versions of UCP and DTR, DTR's image folder or NFS export, the open-source registry's NFS export, UCP's CA, and each stack's release. Everything else comes from the current playbook, such as the users of a registry host that is set up again. The member lists also come from the current playbook if your edit replaces an unreachable or wiped host, or deletes a host from `hosts`. Even then, no worker is promoted. A restore follows the current playbook if you pass `--to`, or if only the current playbook fits the backup.",
+    why: "The playbook has an edit that was never applied, and this command ignores that edit. Repairs, restores, backups, garbage collections and drills follow the last applied playbook, so that they do not roll out a pending change. This works as long as the healthy hosts match that playbook. Each host records the applied settings in /var/lib/runbook/applied.NAME.json: members, versions, ports, node labels, the kind of load balancer and its shared IP address. Some settings are read from the running cluster instead: the versions of UCP and DTR, DTR's image folder or NFS export, the open-source registry's NFS export, UCP's CA, and each stack's release. Everything else comes from the current playbook, such as the users of a registry host that is set up again. There are two exceptions. (1) If your edit replaces an unreachable or wiped host, or deletes a host from `hosts`, the current member lists are used. Workers are still not promoted. (2) A restore follows the current playbook if you pass `--to`, or if the backup does not fit the last applied playbook but fits the current one.",
     fix: 'Nothing needs fixing. `runbook apply FILE` applies your playbook edit afterwards.',
   },
   RB1281: {
     severity: 'error',
     acceptable: true,
-    title: 'The playbook is from an older commit than the one that was applied',
+    title: 'Your playbook is older than the last applied commit',
     why: 'Your checkout of the playbook is older than the last applied commit, so `apply` would revert the newer changes. The hosts record the git commit of the last complete `apply`. Commands other than `apply` only warn.',
     fix: 'Update the checkout. To go back on purpose, revert the change in a new commit, or accept this error for one `apply`.',
   },
@@ -82,14 +82,14 @@ export const recoveryDocs = {
   RB1283: {
     severity: 'warning',
     title: 'The hosts disagree about which playbook was last applied',
-    why: "The hosts disagree about which playbook was last applied. One host's copy differs from the other copies, and is not older. Somebody edited the file, the host was cloned from a cluster of the same name, or a run could reach only this host. runbook trusts a copy only if two hosts agree on it, or if only one host answers.",
+    why: "The hosts disagree about which playbook was last applied. One host's copy differs from the other copies, and is not older. Either somebody edited that copy, the host was cloned from a cluster of the same name, or a run could reach only this host. runbook trusts a copy only if two hosts agree on it, or if only one host answers.",
     fix: 'If no run explains the difference, find out who has root access to that host. The next `runbook apply FILE` replaces the file.',
   },
   RB1284: {
     severity: 'warning',
     means: 'editTaken',
     title: 'The repair follows the current playbook, and may apply pending edits',
-    why: "This repair follows the current playbook, so it may apply edits that are still pending. A repair normally follows the last applied playbook (RB1280), but a healthy host's members, ports or versions no longer match that playbook. This happens after a manual change, or after an `apply` with runbook 0.3.0 or earlier. Commands, logins, files, names and URLs always come from the current playbook, so that a host cannot choose what runs or where a secret goes.",
+    why: "This repair follows the current playbook, so it may apply edits that are still pending. A repair normally follows the last applied playbook (RB1280), but a healthy host's members, ports or versions no longer match that playbook. This happens after a manual change, or after an `apply` with runbook 0.3.0 or earlier. Commands, logins, files, names and URLs always come from the current playbook, so that a tampered host cannot make runbook run other commands or leak a secret.",
     fix: 'Read the plan. If the playbook has an edit that should wait, revert the edit until the repair is done.',
   },
   RB1289: {

@@ -141,8 +141,8 @@ export const referencesDocs = {
     severity: 'error',
     isRisk: true,
     acceptable: true,
-    title: 'A variable is not passed to the steps that it seems to be meant for',
-    why: 'A variable is not passed to the steps that it seems to be meant for. Without `inherit: true`, an included step file sees only its own defaults and the values passed under `with`. If the including file has a variable of the same name with a different value, runbook cannot tell which value you mean. Likewise, `--set` has no effect on a variable that no step reads.',
+    title: "A variable's value does not reach the steps",
+    why: 'You have set a variable, but its value does not reach the steps. Without `inherit: true`, an included step file sees only its own defaults and the values passed under `with`. The step file would therefore use its default, and ignore your variable of the same name. Likewise, `--set` has no effect on a variable that no step reads.',
     fix: 'Add `inherit: true` to the `uses` step, or pass the intended value under `with`. If a `--set` is not needed, leave it out.',
   },
   RB0228: {
@@ -221,13 +221,13 @@ export const referencesDocs = {
   },
   RB0251: {
     severity: 'error',
-    title: 'A playbook with `extends` has no name or hosts of its own',
+    title: 'A playbook has the same name or hosts as the playbook that it extends',
     why: "A playbook with `extends` has the same name as its base playbook, or shares a host with it. The playbook would therefore act on the base playbook's cluster. A playbook's `name` identifies its cluster's locks, runs and backups.",
     fix: 'In each playbook that uses `extends`, set `name`, and `hosts` or `hostsFrom`, to different values than in its base playbooks. Only a jump host outside the cluster may be shared. If the base playbook is only a template, delete its name and hosts.',
   },
   RB0252: {
     severity: 'error',
-    title: 'A playbook would inherit a storage or an address through `extends`',
+    title: "A playbook would inherit another environment's storage or address",
     why: "A playbook would inherit a storage or an address from its base playbook through `extends`. Two environments would then share an image storage, a backup store, a DNS name or the load balancer's address. A drill, a restore or the pruning of backups in one environment could affect the other.",
     fix: 'Set the key in the extending playbook, or remove it there with `null`. To share the value on purpose, repeat it in the extending playbook.',
   },

@@ -24,7 +24,7 @@ export const registryRulesDocs = {
     means: 'poorMemberCount',
     severity: 'warning',
     title: 'DTR has an even number of replicas',
-    why: 'DTR has an even number of replicas, which tolerates no more failures than one replica fewer. The DTR database needs more than half of its replicas. Four replicas therefore tolerate only one failure, the same as three. An even number can also split into two equal halves, which is very hard to repair.',
+    why: 'DTR has an even number of replicas, so one of them adds no fault tolerance. The DTR database needs more than half of its replicas. Four replicas therefore tolerate only one failure, the same as three. An even number can also split into two equal halves, which is very hard to repair.',
     fix: 'Use 1, 3, 5 or 7 replicas. `apply` refuses to create an even number of replicas, but works on a cluster that already has an even number, for example after losing a replica. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     acceptable: true,
     sources: [
@@ -67,8 +67,8 @@ export const registryRulesDocs = {
   },
   RB0319: {
     severity: 'warning',
-    title: 'Most of the DTR replicas are in a single site',
-    why: "Too many of DTR's replicas are in a single site. If that site fails, the registry stops and needs an emergency repair.",
+    title: 'DTR would lose its quorum if one site failed',
+    why: "At least half of DTR's replicas are in one site. If that site fails, the registry stops and needs an emergency repair.",
     fix: 'Spread the replicas over three sites: one per site for 3 replicas, or 2-2-1 for 5.',
     acceptable: true,
     sources: [

@@ -13,7 +13,7 @@ export const stackRulesDocs = {
   RB1302: {
     severity: 'error',
     title: 'Docker would refuse a Compose file',
-    why: "Docker would refuse a Compose file of a stack. `docker stack deploy` reads version 3 of the Compose format, and supports fewer keys than `docker compose`. runbook validates the file for the Docker client that matches the playbook's `docker.version`. Keys that need a newer client are checked later, during planning (RB1402). If the playbook installs the package `docker.io`, those keys are checked at once, because the package includes its own client.",
+    why: "Docker would refuse a Compose file of a stack. `docker stack deploy` reads version 3 of the Compose format, and supports fewer keys than `docker compose`. runbook validates the file for the Docker client that matches the playbook's `docker.version`. The manager may have a newer client, so keys that need a newer client are not refused until planning (RB1402). With the package `docker.io`, the client's version is known, and those keys are refused at once.",
     fix: 'Change the line that the message names.',
     sources: [STACK_DEPLOY],
   },
@@ -83,7 +83,7 @@ export const stackDocs = {
   RB1312: {
     severity: 'warning',
     title: "An image's digest could not be looked up",
-    why: "The registry did not return an image's digest. runbook therefore cannot tell whether the tag has moved, or whether the nodes can pull the image. The deployment queries the registry again, and fails before changing the stack if there is still no digest. Only a change that restarts no tasks, such as scaling, continues with the currently running digest.",
+    why: "The registry did not return an image's digest. runbook therefore cannot tell whether the tag has moved, or whether the nodes can pull the image. The deployment queries the registry again, and fails before changing the stack if there is still no digest. A change that restarts no tasks, such as scaling, is still deployed, with the digest that is already running.",
     fix: "Correct the image's name, push the image, or add its registry to the stack's `logins`. To skip the lookup, write the digest into the Compose file. If the image is not in any registry, it must also be loaded on the managers.",
   },
   RB1313: {
@@ -179,8 +179,8 @@ export const stackDocs = {
   RB1339: {
     severity: 'warning',
     acceptable: true,
-    title: 'Deploying only a stack skips a step that should run before or after the deployment',
-    why: "Deploying only a stack skips a custom step that should run before or after the deployment. None of the playbook's custom steps run when `--only` names a stack or service, or during `rollback --stack`. Even a migration step with `before: stack.deploy` is skipped.",
+    title: 'Deploying a single stack skips a custom step that belongs to the deployment',
+    why: "A custom step should run before or after this stack's deployment, but will be skipped. runbook runs no custom steps when `--only` names a stack or service, or during `rollback --stack`. Even a migration step with `before: stack.deploy` is skipped.",
     fix: "Run `runbook apply FILE` without `--only`, or move a migration to the stack's `beforeRelease`.",
   },
   RB1330: {
@@ -194,7 +194,7 @@ export const stackDocs = {
     severity: 'error',
     blocks: ['apply'],
     title: 'A stack cannot be rolled back to the requested release',
-    why: 'The stack cannot be rolled back to the requested release. Only the last ten releases are available, and only those that started successfully. `--prune` removes the secrets and configs of old releases, and `docker stack rm` also removes the releases themselves.',
+    why: 'The stack cannot be rolled back to the requested release. The release must be one of the last ten, and must have started successfully. `--prune` removes the secrets and configs of old releases, and `docker stack rm` also removes the releases themselves.',
     fix: 'Choose another release, or check out and apply an older version of the playbook.',
   },
   RB1332: {

@@ -37,7 +37,7 @@ export const storageRulesDocs = {
   },
   RB0506: {
     severity: 'note',
-    title: 'A storage path works only if it is a file system shared by all DTR hosts',
+    title: 'The storage path must be on a file system that all DTR hosts share',
     why: 'The image storage is a path, which works only if all DTR hosts share that file system. All replicas must see the same files, so the path must be on a network or cluster file system. runbook tests this by writing a file on one host and reading it on the others.',
     fix: 'Mount the file system on every replica host, in /etc/fstab so that it is there after a restart.',
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/external-storage/index.md'],

@@ -28,7 +28,7 @@ export const volumeRulesDocs = {
     isRisk: true,
     acceptable: true,
     title: "A stack's files and database are backed up at different times",
-    why: "A stack's database and files are backed up at different times, and the application keeps writing in between. After a restore, the database may refer to missing files, or have no rows for existing files. A stack with both a dump and a copy must therefore set `stop: true` or `stop: false` beside each `copy`. Once `stop` is set, runbook shows only a note if the backup cannot capture everything during a single stop.",
+    why: "A stack's database and files are backed up at different times, and the application keeps writing in between. After a restore, the database may refer to missing files, or have no rows for existing files. A stack with both a dump and a copy must therefore set `stop: true` or `stop: false` beside each `copy`. With `stop` set, this becomes a note, shown if the database and the files still cannot be backed up during the same stop.",
     fix: "Add `stop: true` beside each `copy` of the stack. The services that mount those volumes then stay stopped for the dumps too. A dump that runs in the application's own container cannot be made while that container is stopped, so give that volume `copy` and `stop` in place of the dump. If the files need not agree with the database, write `stop: false`.",
   },
 } as const satisfies FindingDocs
@@ -48,7 +48,7 @@ export const volumeDocs = {
     acceptable: true,
     acceptablePer: 'volume',
     title: 'The plan would move a service away from the node that has its data',
-    why: "The plan would move a service away from the node that has its data. The service would start with an empty volume on another node. The current node would be drained or removed, or no longer satisfies the service's constraints. For a volume that is backed up with `copy` or `dump`, the plan is also refused if a drain would keep a pinned service down. The same applies if that volume's node is unreachable and no longer in the playbook. A recovery that declares a dead node lost only warns.",
+    why: "The plan would move a service away from the node that has its data. The service would start with an empty volume on another node. The current node would be drained or removed, or no longer satisfies the service's constraints. Volumes that are backed up with `copy` or `dump` cause this error in two more cases. (1) The service is pinned to a node that would be drained, so it would stay down. (2) The volume's node is unreachable and no longer in the playbook. During a recovery that declares the node lost, this error is only a warning.",
     fix: 'To move the data along, make a backup and restore the volume onto the new node with `runbook restore FILE --volume NAME --to HOST`. To let the service wait during an upgrade, tie it to its node by a constraint. To drain the node of a pinned service, or to continue without the data, accept this error for one `apply`, and name the `volume` or the `host` in that entry. After an accepted drain, the service starts elsewhere with an empty volume; it stays down if your own constraint names that node.',
   },
   RB1443: {
@@ -56,7 +56,7 @@ export const volumeDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: "An application's data is lost",
-    why: "An application's data is lost: its volume is gone from its node, or was recreated or emptied there. While a backup has the data, `apply` is refused, because the service would continue with an empty volume. A recovery that would rejoin the wiped node is refused too, but can only warn if the swarm has no leader. A new backup is marked as bad if it contains the emptied or recreated volume. A backup is also bad if it has less than a tenth of the last backup's data, or is missing one of that backup's volumes. `status` then reports AT RISK until the data is restored, or a later backup has all of it. The swarm records which node has each volume, and keeps that record for a backed-up volume even after `docker stack rm`.",
+    why: "An application's data is lost: its volume is gone from its node, or was recreated or emptied there. The service would continue with an empty volume, so runbook refuses `apply` as long as the data can be restored from a backup. runbook also refuses a recovery that would rejoin the wiped node. If the swarm has no leader, that recovery gets just a warning. A new backup is marked as bad if it contains the emptied or recreated volume. A backup is also bad if it has less than a tenth of the last backup's data, or is missing one of that backup's volumes. `status` then reports AT RISK until the data is restored, or a later backup has all of it. The swarm records which node has each volume, and keeps that record for a backed-up volume even after `docker stack rm`.",
     fix: 'Run `runbook status FILE`, which names the backup to restore. If the data has shrunk, restore the last backup that is not marked as bad: `runbook restore FILE --volume NAME`, or `--service NAME`. If no backup has the data and its node is gone, `runbook repair FILE` offers to start with an empty volume on another node. To continue with the current data, accept this error for one `apply` and one `backup create`. Then delete the `accept` entry, because it would hide the next loss.',
   },
   RB1444: {
@@ -64,7 +64,7 @@ export const volumeDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service no longer runs on the node that has its data',
-    why: 'A service no longer runs on the node that has its data. The swarm has moved the service, and Docker has given it a new volume with the same name. The earlier data is still on the old node, and anything that clients have written since is only on the new node. `apply` is refused if runbook has found the old copy; otherwise this is a warning.',
+    why: 'A service no longer runs on the node that has its data. The swarm has moved the service, and Docker has given it a new volume with the same name. The earlier data is still on the old node, and anything that clients have written since is only on the new node. This warning becomes an error that blocks `apply` once runbook has found the old volume.',
     fix: "Decide which copy of the volume to keep, add a constraint that ties the service to that copy's node, and apply. If you keep the new copy, also accept this error for one `apply`. runbook does not delete the other copy.",
   },
   RB1445: {
@@ -79,14 +79,14 @@ export const volumeDocs = {
     severity: 'error',
     blocks: ['restore'],
     title: 'A volume cannot be restored',
-    why: "A volume cannot be restored, because one of these requirements is not met. (1) The backup contains the volume. (2) A reachable node satisfies the constraints of the volume's services. (3) For a dump, the playbook has a `load` command. (4) If the volume's node survived the loss of the managers, Docker runs on it, and the playbook allows the services there. That node may have newer data than the backup.",
+    why: "A volume cannot be restored, because one of these requirements is not met. (1) The backup contains the volume. (2) A reachable node satisfies the constraints of the volume's services. (3) For a dump, the playbook has a `load` command. (4) A node that survived the loss of the managers may have newer data than the backup. Docker must be running on that node, and the playbook must allow the volume's services there.",
     fix: '`runbook backup list FILE` shows the volumes of each backup. Change the constraints in the Compose file, or add a node that satisfies them.',
   },
   RB1447: {
     severity: 'warning',
     acceptable: true,
     title: 'The backup was made with a different release of the stack',
-    why: "The backup was made with a different release of the stack, so the restored data may have an older schema. When only a volume is restored, its stack keeps the running release. If the swarm is restored too, that stack gets the release in the backup. So does any stack that uses `keep`, or has a value from `--set` or a rollback. All other stacks get the playbook's release.",
+    why: "The backup was made with a different release of the stack, so the restored data may have an older schema. Restoring just a volume does not change the running release. Restoring the whole swarm deploys the backup's release for stacks with restored volumes, with `keep`, or with a value from `--set` or a rollback. All other stacks get the playbook's release.",
     fix: 'If the running release cannot read the data, return to the older one with `runbook rollback --stack NAME --to NUMBER`. `runbook history` lists the releases.',
   },
   RB1448: {
@@ -110,7 +110,7 @@ export const volumeDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service keeps data in an anonymous volume',
-    why: 'A service keeps data in an anonymous volume, which the swarm deletes together with the task. A plan that replaces the task is therefore refused; otherwise this is a warning. A task gets an anonymous volume if its image declares a `VOLUME`, and the service mounts nothing at exactly that path. A named volume that is mounted at the parent folder stays empty. runbook counts only files that the task has written outside /tmp, /var/tmp, /run and /var/run. `apply --only STACK` does not query workers, so it finds no anonymous volumes there.',
+    why: 'A service keeps data in an anonymous volume, which the swarm deletes together with the task. This warning becomes an error if the plan replaces the task. A task gets an anonymous volume if its image declares a `VOLUME`, and the service mounts nothing at exactly that path. Mounting a named volume at the parent folder does not help. runbook counts only files that the task has written outside /tmp, /var/tmp, /run and /var/run. `apply --only STACK` does not query workers, so it finds no anonymous volumes there.',
     fix: 'Move the data before the next deployment. On the node, find the container with `docker ps --all`: after a restart, the data is in an earlier container. Run `docker pause CONTAINER` and `docker volume create STACK_NEW`. Then copy: `docker cp CONTAINER:PATH - | tar -x --strip-components=1 --numeric-owner -C "$(docker volume inspect -f {{.Mountpoint}} STACK_NEW)"`. In the Compose file, mount the volume NEW at PATH. Set `copy` or `dump` for NEW in the playbook, then run `apply` and `backup create`. If the data is not worth keeping, mount a `disposable` volume at PATH, or accept this error.',
     sources: ['https://github.com/moby/moby/issues/37517'],
   },
@@ -119,7 +119,7 @@ export const volumeDocs = {
     blocks: ['restore'],
     acceptable: true,
     title: 'A backup or restore of one volume would harm other data',
-    why: "Backing up or restoring one volume would harm other data. A restore stops the volume's services, and so does a backup with `copy` and `stop: true`. The swarm then deletes those services' anonymous volumes. In addition, part of a dump may belong to another mount inside the volume's folder. A restore keeps no safety copy of that mount, so it makes the mount read-only while loading the dump.",
+    why: "Backing up or restoring one volume would harm other data. A restore stops the volume's services, and so does a backup with `copy` and `stop: true`. The swarm then deletes those services' anonymous volumes. This error also occurs if a second volume is mounted inside the restored volume. Loading a dump could overwrite that second volume, of which runbook keeps no safety copy. runbook therefore mounts it read-only, which may make the load fail.",
     fix: "Move data out of an anonymous volume as `runbook explain RB1450` describes. Set `dump` and `load` on the volume that contains the database's files. If the other data is not worth keeping, accept this error. A restore then still keeps each anonymous volume as SERVICE.ID.before-TIME; a backup does not.",
     sources: ['https://github.com/moby/moby/issues/37517'],
   },
@@ -142,7 +142,7 @@ export const volumeDocs = {
     isRisk: true,
     acceptable: true,
     title: 'Two tasks of a service would write to one volume',
-    why: "Two tasks of a service would write to one volume at the same time. With `order: start-first`, the new task starts while the old task still runs. Two database servers on one data folder corrupt it. A database's lock file does not stop the second server, because each container has its own process ids. This is an error for a server with `database` or `dump`, and otherwise a warning.",
+    why: "Two tasks of a service would write to one volume at the same time. With `order: start-first`, the new task starts while the old task still runs. Two database servers on one data folder corrupt it. A database's lock file does not stop the second server, because each container has its own process ids. This is an error if the volume is backed up with `database` or `dump`. Other volumes get a warning.",
     fix: 'Use `order: stop-first`, which is the default. If several processes may share the files, as with uploads, accept this error.',
     sources: ['https://docs.mirantis.com/mke/current/ops/deploy-apps-swarm/interlock/single_deployment.html'],
   },
@@ -174,7 +174,7 @@ export const volumeDocs = {
     severity: 'warning',
     means: 'releaseLost',
     title: 'The restore would revert a service to an older release',
-    why: 'The restore would revert a service to an older release. Tasks that survived the loss of the managers run a different image than the restore would give their service. The other settings of that newer release were lost with the managers. `runbook repair` deploys the playbook if it names the running images, and otherwise keeps the release in the backup.',
+    why: "The restore would revert a service to an older release. The service's tasks survived the loss of the managers, and run a different image than the restore would deploy. The other settings of that newer release were lost with the managers. `runbook repair` normally keeps the backup's release. If the playbook names the images that are running, `repair` deploys the playbook's release.",
     fix: 'If your checkout of the playbook is outdated, run `git pull` before the restore. Otherwise deploy the newer release again after the restore; `runbook status` shows that release until you do.',
   },
   RB1460: {
@@ -187,7 +187,7 @@ export const volumeDocs = {
     severity: 'error',
     blocks: [],
     title: 'The test restore of a volume or service failed',
-    why: "The test restore of a volume or service failed, although the backup's checksum is correct. Either the dump could not be loaded, the service did not start with the data, or the data was missing or corrupt. The message names the cause, and the run's output.log has the full output. The live data is untouched. `status` reports the failure until this backup or a later backup passes. `restore` takes the volume from an older backup, and warns if it has to use the failed backup. The test restore of a `copy` also fails if it contains a database that changed during the backup. A backup that loads but is incomplete is also reported, but `restore` still uses it: see RB1465 and RB1466.",
+    why: "The test restore of a volume or service failed, although the backup's checksum is correct. Either the dump could not be loaded, the service did not start with the data, or the data was missing or corrupt. The message names the cause, and the run's output.log has the full output. The live data is untouched. `status` reports the failure until this backup or a later backup passes. `restore` prefers an older backup for this volume, and warns if it has to use the failed backup. The test restore of a `copy` also fails if it contains a database that changed during the backup. A backup that loads with some data missing is reported too (see RB1465 and RB1466), but `restore` does not avoid it.",
     fix: "For PostgreSQL, MariaDB, MySQL, Redis, Valkey, MongoDB and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at exactly the path where the image keeps its data. The service's health check must pass without other services. For an entry under `services`, correct `dump`, `load` or `trial`. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, you only need to repeat the test restore.",
   },
   RB1462: {
@@ -200,7 +200,7 @@ export const volumeDocs = {
   RB1463: {
     severity: 'warning',
     title: 'The data of a test restore is empty, or smaller than the live data',
-    why: "A test restore produced no data, or less data than expected, so the backup may be incomplete. `dump` may leave out a database, or the volume may be mounted at the wrong path. The live data may also have grown since the backup. This test restore does not count as verification for `status` and `keep`. An entry under `services` gets this warning if less than 90 % of the backup's `count` is restored. If your own `dump` command backs up a known database, runbook compares the amounts of restored and live data, using the official image's login. runbook warns if 10 % is missing. The test restore fails if more than half is missing and the backup is under an hour old. An empty `copy` fails if the service has written its data to a similarly named folder beside the mount.",
+    why: "A test restore produced no data, or less data than expected, so the backup may be incomplete. `dump` may leave out a database, or the volume may be mounted at the wrong path. The live data may also have grown since the backup. `status` and `keep` do not count the backup as verified. An entry under `services` gets this warning if less than 90 % of the backup's `count` is restored. If your own `dump` command backs up a known database, runbook compares the amounts of restored and live data, using the official image's login. If 10 % is missing, you get this warning. If more than half is missing from a backup under an hour old, the test restore fails. It also fails if a `copy` is empty because the service writes to a similarly named folder outside the volume.",
     fix: "Replace your own backup commands with `database`, or correct the commands or the volume's mount path. Then make a new backup.",
   },
   RB1464: {
@@ -224,7 +224,7 @@ export const volumeDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A restored database differs from the database that was backed up',
-    why: "A restored database differs from the database that was backed up. A test restore with any difference does not count as verification. If data, an account, a grant or a login is missing, a test restore or real restore exits with code 15. A real restore stops early only if half of all rows are gone. After a real restore with missing items, `status` reports AT RISK until the volume is restored completely, or until you accept this warning. runbook compares a restored database with measurements taken before and after the dump. A table that nobody wrote to during the dump must have all its rows and, if it is at most 256 MB, the same checksum. A table that was written to must have at least half of its rows, minus 1,000. Some content changes in every restore. A materialized view is recomputed, or stays empty if that fails. A MEMORY table is emptied. MariaDB and MySQL dump only six digits of a FLOAT. Without a root password, the application's user becomes the definer of views and routines.",
+    why: "A restored database differs from the database that was backed up. If a test restore finds any difference, the backup does not count as verified. If data, an account, a grant or a login is missing, a test restore or real restore exits with code 15. A real restore is still completed, unless half of all rows are missing. After a real restore with missing items, `status` reports AT RISK until the volume is restored completely, or until you accept this warning. runbook compares a restored database with measurements taken before and after the dump. A table that nobody wrote to during the dump must have all its rows and, if it is at most 256 MB, the same checksum. A table that was written to must have at least half of its rows, minus 1,000. Four differences are normal in a restore. (1) A materialized view is recomputed, or stays empty if that fails. (2) A MEMORY table is emptied. (3) MariaDB and MySQL dump only six digits of a FLOAT. (4) Without a root password, the application's user becomes the definer of views and routines.",
     fix: "The run's output.log names up to 200 differences. After a restore, the replaced volume NAME.before-TIME may still have the missing data. If the database now accepts logins without a password, give the service a password immediately. For later backups, remove the cause, or write `copy: true` and `stop: true`.",
   },
   RB1467: {
@@ -237,7 +237,7 @@ export const volumeDocs = {
   RB1468: {
     severity: 'warning',
     title: "A database rejects the password in its service's environment",
-    why: "A database rejects the password in its service's environment. A database image reads its password variables only when it sets up a new volume. Since then, either the account's password or the variable has changed. The dump keeps the account's real password, because clients may be using it. Clients that use the variable's password are therefore refused after a restore. The backup records this warning, and its test restore does not count as verification. Redis, Valkey, MongoDB and other servers that cannot be dumped without the password make the backup fail instead.",
+    why: "A database rejects the password in its service's environment. A database image reads its password variables only when it sets up a new volume. Since then, either the account's password or the variable has changed. The dump keeps the account's real password, because clients may be using it. Clients that use the variable's password are therefore refused after a restore. The backup records this warning, and its test restore does not count as verification. For servers that cannot be dumped without the password, such as Redis, Valkey and MongoDB, the backup fails.",
     fix: "Make the database account's password match the service's password variable, by changing either one. In PostgreSQL, enter `\\password` in `psql -U USER -d postgres` in the container. In MariaDB and MySQL, enter `alter user USER identified by 'NEW';` as root. Then make a new backup.",
   },
   RB1469: {
