@@ -3,10 +3,7 @@ import type { Topology } from '../playbook/topology.ts'
 import { findDtrMembership, type ObservedMember } from './dtrMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 
-/**
- * True if the playbook asks for this DTR replica to be removed. It can do so by listing the replica's id in `absent.replicas`.
- * For a replica that is no longer in `dtr.replicas`, listing its host in `absent.nodes` has the same effect.
- */
+/** True if the playbook's `absent` section asks for this DTR replica to be removed, either by its id or by its host. */
 export function isReplicaAbsent(
   { absent, dtr }: Topology,
   { id, host }: Pick<ObservedMember, 'id' | 'host'>,
@@ -16,7 +13,7 @@ export function isReplicaAbsent(
   return absent.replicas.includes(id) || (!isWanted && host !== undefined && absent.nodes.includes(host))
 }
 
-/** Lists the node names and replica ids under `absent` whose members still work. Removing them is an edit, not a repair. */
+/** Lists the healthy nodes and replicas that the playbook marks for removal. Removing a healthy member is not a repair. */
 export function listHealthyMembersToRemove(topology: Topology, facts: Facts): readonly string[] {
   const { absent, dtr } = topology
   if (!absent) return []

@@ -14,9 +14,8 @@ import { cacheByPair } from '../plan/cached.ts'
 import type { Machine } from '../plan/machine.ts'
 
 /**
- * Lists the queries that find out which IP addresses each host has, so that an address in the swarm can be matched to a host.
- * Returns no queries if the swarm uses the same IP addresses as the playbook.
- * An unreachable host cannot report its addresses, so the queries also read the cluster description that the managers store.
+ * Lists the queries that find each host's IP addresses. We need these to match an address in the swarm to a playbook host.
+ * An unreachable host cannot answer, so we also read the addresses that runbook stored on the managers.
  */
 export function listAddressQueries(topology: Topology): readonly FactRef[] {
   const { name, hosts, docker, swarm } = topology

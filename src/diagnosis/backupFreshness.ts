@@ -62,8 +62,7 @@ export interface BackupFlaw {
 const DEFAULT_MAX_AGE_SECONDS = 24 * 3600
 
 /**
- * Queries every manager for its backup records, since any host may have missed a backup.
- * Without a swarm, queries the registry's hosts or the hosts with service data.
+ * Lists the queries that ask the hosts which backups were made. Several hosts are asked, since any host may have missed a backup.
  */
 export function listBackupRecordQueries(topology: Topology) {
   const hosts =
@@ -85,7 +84,7 @@ export function findRepositoryHealth(topology: Topology, facts: Facts): Reposito
   return notes.sort((a, b) => b.revision - a.revision)[0]
 }
 
-/** A single failed prune is not reported, since the next prune catches up. */
+/** Describes a problem with the restic repository. A single failed prune is harmless, because the next prune catches up. */
 function explainRepositoryFlaw(topology: Topology, facts: Facts): string | undefined {
   const { damageFoundBy, lacksSetFiles, failedPrunings } =
     findRepositoryHealth(topology, facts) ?? UNCHECKED_REPOSITORY
@@ -97,7 +96,10 @@ function explainRepositoryFlaw(topology: Topology, facts: Facts): string | undef
     : undefined
 }
 
-/** With `--prune`, also queries the non-manager hosts: managers that are being removed may hold the only backup records. */
+/**
+ * Lists extra queries for the backup history when `--prune` is given.
+ * A manager that is about to be removed may have the only copy of that history.
+ */
 export function listBackupQueriesBeforePrune(topology: Topology) {
   const managers = getClusterSpec(topology)?.managers
   if (!managers || !topology.prune) return []
@@ -119,7 +121,7 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
   )
 }
 
-/** A host that was down when a backup was found damaged still records it as verified, so damage known to any host wins. */
+/** Marks a backup as damaged if any host says so. A host that was down during the check still lists the backup as verified. */
 function withDamageSeenByAnyHost(records: readonly BackupRecord[]): BackupRecord[] {
   const damaged = records.filter(({ damage }) => damage !== undefined)
   return records.map(record => {
@@ -128,14 +130,14 @@ function withDamageSeenByAnyHost(records: readonly BackupRecord[]): BackupRecord
   })
 }
 
-/** Leaves out the records of other playbooks on the same hosts. */
+/** Lists the backups of this playbook. Other playbooks may keep their backup history on the same hosts. */
 function listPlaybookBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
   return listBackupRecords(topology, facts)?.filter(({ cluster }) => cluster === topology.name)
 }
 
 /**
- * The hosts keep an entry for each backup. Entries from older runbook versions do not say which playbook made the backup.
- * Such an entry is attributed to the current playbook if the backup contains the kind of data that this playbook backs up.
+ * Guesses whether a backup belongs to this playbook, from the kind of data that it contains.
+ * This is needed because older runbook versions did not save the playbook's name in the backup history.
  */
 function withOwner(topology: Topology, record: BackupRecord): BackupRecord {
   const isOwn = record.cluster === undefined && couldContentsBeFromPlaybook(topology, record)
@@ -260,7 +262,10 @@ function listLastRestoreTrials(records: readonly BackupRecord[], dataName: strin
   return restoreTrials.filter(restoreTrial => !wasRepeatedLater(restoreTrial))
 }
 
-/** A failed test restore is reported until the same backup or a later one passes. An untested later backup does not clear it. */
+/**
+ * Lists the volumes and services whose latest test restore failed.
+ * A newer backup clears the failure only by passing its own test.
+ */
 function listFailedTrials(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
   return listDataNamesToBackUp(topology).flatMap((dataName): BackupFlaw | [] => {
     const [last] = listLastRestoreTrials(records, dataName)
@@ -292,9 +297,8 @@ export function summarizeRestoreTrials(topology: Topology, facts: Facts, nowMs: 
 }
 
 /**
- * Each new backup is checked for signs of data loss.
- * Lists the volumes and services for which the latest check found such signs, unless the playbook accepts the loss.
- * Lost images are left out, because the hosts store that loss in a file of its own, from which it is reported.
+ * Lists the signs of data loss that the latest backup check found in volumes and services.
+ * Lost images are tracked and reported separately.
  */
 function listUnacceptedLossMarks(
   topology: Topology,
@@ -368,8 +372,8 @@ function findOutdatedVersion(
 }
 
 /**
- * A backup is made on one swarm manager and one DTR replica, and a restore needs both.
- * Returns the one that is now gone from the playbook and the cluster, such as 'manager m1'.
+ * A backup can be restored only on the manager and the DTR replica on which it was made.
+ * If either has left the cluster, returns its description, such as 'manager m1'.
  */
 function describeDepartedBackupSource(
   topology: Topology,

@@ -97,8 +97,8 @@ export const managesSwarmOf = (facts: Facts, host: HostName, set: BackupSet): bo
   listSwarmIdsOfManager(facts, host).includes(getSwarmOrigin(set))
 
 /**
- * True if restoring this backup creates a new swarm from the playbook instead of restoring the backed-up Raft log.
- * Also true if an earlier restore has already created that new swarm.
+ * True if restoring this backup needs a newly created swarm, so that the backup's Raft log is not used.
+ * Stays true after an earlier restore has created that swarm.
  */
 export function needsNewSwarm(topology: Topology, facts: Facts, set: BackupSet): boolean {
   const managesSuccessor = (host: HostName): boolean =>

@@ -22,7 +22,7 @@ import { balancerPrograms } from '../products/balancer/programs.ts'
 
 /**
  * True if a server is missing from a load balancer, or is drained there.
- * Always false during an unfinished rolling restart of the registry, because that drains servers on purpose.
+ * This is ignored during a rolling restart of the registry, which drains servers on purpose.
  */
 function hasMissingOrDrainedBackends(
   topology: Topology,
@@ -50,10 +50,7 @@ export function findBalancersToStart(topology: Topology, facts: Facts): readonly
   return isUcpBalancerUnreachable(topology, facts) ? listBalancersThatOnlyNeedStart(topology, facts) : []
 }
 
-/**
- * Lists the hosts that are load balancers and nothing else, and so hold no data.
- * The list includes old machines that the playbook replaces, provided that their replacements are pure load balancers too.
- */
+/** Lists the hosts whose only role is load balancer, and which therefore hold no data. Includes replaced load balancers. */
 export function listHostsThatOnlyBalance(
   topology: Topology,
   successions: readonly { readonly machine: ReplacedMachine; readonly label: string }[] = [],
@@ -75,8 +72,7 @@ export function listBalancerDnsNames({ loadBalancer: spec }: Topology): readonly
 }
 
 /**
- * Reads the load balancers as a group.
- * A balancer is faulty if a backend is missing from it, but not if a backend fails its health check.
+ * Returns the state of each load balancer. An unhealthy backend does not make a load balancer faulty, but a missing backend does.
  */
 export function readBalancers(
   { topology, facts, lost }: RecoveryContext,

@@ -46,19 +46,19 @@ interface RestoreChoice<Backup> {
   /** Maps the name of a volume or service to a backup that is newer than the main backup and has a good copy of that data. */
   readonly laterData: ReadonlyMap<string, Backup>
   /**
-   * For a swarm without UCP: a backup that is newer than the main backup, and has the swarm's newest configs and secrets.
-   * `laterSwarm` is chosen in the same way, but only among backups that were made on a manager that is still in the playbook.
+   * A newer backup that has the swarm's newest configs and secrets. Used only without UCP.
+   * `laterSwarm` is the same, but considers only backups from managers that are still in the playbook.
    */
   readonly newestSwarm: Backup | undefined
   readonly laterSwarm: Backup | undefined
   /**
-   * For a swarm without UCP: the newest backup that is older than the main backup and was made on a manager that is still in the
-   * playbook. Restoring it would lose more data, so it is never chosen automatically.
+   * An older backup of the swarm, from a manager that is still in the playbook. Used only without UCP.
+   * It is never chosen automatically, because restoring it would lose more data.
    */
   readonly earlierSwarm: Backup | undefined
   /**
-   * A backup that is newer than the main backup, but was made after some images had been lost. A restore of the open-source
-   * registry adds tags and never removes any, so this backup can be restored on top of the main backup.
+   * A newer backup that lacks some images, but may have images that were pushed after the main backup.
+   * It is safe to restore on top of the main backup, because a restore of the open-source registry never removes tags.
    */
   readonly laterImages: Backup | undefined
 }
@@ -94,8 +94,7 @@ export function chooseRestore<Backup extends ListedBackup>(
   // The two clusters then have different data, so a restore never combines backups from both.
   const sets = complete.filter(backup => isOfReplacedCluster(backup) === isOfReplacedCluster(source))
   const later = sets.slice(0, sets.indexOf(source))
-  // If the chosen backup is not the newest good backup, the user wants the older data.
-  // In that case, do not add any data from newer backups.
+  // A user who skips a newer good backup wants the older data, so add nothing from newer backups in that case.
   const usable = later.some(isSoundBackup) ? [] : later
   const laterData = new Map<string, Complete<Backup>>()
   for (const { name } of source.data) {
@@ -141,8 +140,7 @@ export function withSwarmOf(later: Complete<ListedBackup> | undefined, backupSet
  * - It was made by a cluster that has replaced those hosts.
  */
 function createOwnerTest(topology: Topology, sets: readonly Complete<ListedBackup>[]): Owner['isOwn'] {
-  // The newest backup may have been made on a manager that has since been removed from the playbook.
-  // An older backup may still match the playbook's hosts, so look at all backups.
+  // Look at all backups, because the newest backup may come from a manager that is no longer in the playbook.
   const ofOwnHosts = sets.map(({ set }) => set).filter(set => isBackupOf(topology, set, 'hosts'))
   const swarmIds = ofOwnHosts.map(getSwarmOrigin).filter(id => id !== '')
   const makers = ofOwnHosts.map(nameMaker)
@@ -240,8 +238,8 @@ function findNewestCopy<Backup extends Complete<ListedBackup>>(
     listCopies(backup).length === parts.length &&
     explainDamage(backup, wanted) === undefined &&
     isTrustedFor(backup, parts) &&
-    // Older runbook versions flagged a backup as showing data loss without saying which volume or service was affected.
-    // So compare the sizes again here to see whether the wanted data has shrunk.
+    // Check again whether the wanted data has shrunk.
+    // Older runbook versions flagged a backup for data loss, but did not record which volume or service was affected.
     listCopies(backup).every(part => explainShrinking(part, [best]) === undefined)
   return sets.find(backup => backup === best || isAsGoodAsBest(backup))
 }

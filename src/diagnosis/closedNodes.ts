@@ -11,11 +11,11 @@ export interface ClosedNode {
   readonly host: HostName
   readonly id: string
   readonly state: 'drained' | 'paused'
-  /** Absent if the playbook puts no DTR replica on the node, or its host could not tell. */
+  /** The state of the DTR replica on this node. Undefined if the node has no replica, or if the state is unknown. */
   readonly replica?: 'running' | 'blocked'
 }
 
-/** Lists the playbook's drained or paused nodes, except those whose availability the playbook sets. */
+/** Lists the nodes that are drained or paused. Skips a node if the playbook sets its `availability`. */
 export function listClosedNodes(topology: Topology, facts: Facts): readonly ClosedNode[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
@@ -34,7 +34,10 @@ export function listClosedNodes(topology: Topology, facts: Facts): readonly Clos
     })
 }
 
-/** Lists the drained or paused nodes that `status` reports. Accepting RB0831 hides them, unless they keep a DTR replica down. */
+/**
+ * Lists the drained or paused nodes for `runbook status` to report.
+ * The user can hide such nodes by accepting RB0831, but a node that blocks a DTR replica is always reported.
+ */
 export function listClosedNodesToReport(topology: Topology, facts: Facts): readonly ClosedNode[] {
   const isDrainAccepted = isAccepted(topology, 'RB0831')
   return listClosedNodes(topology, facts).filter(({ replica }) => replica === 'blocked' || !isDrainAccepted)

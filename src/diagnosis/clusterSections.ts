@@ -81,8 +81,8 @@ export function withMembersOf(other: ClusterSections, sections: ClusterSections)
 }
 
 /**
- * Replaces a host with its replacement hosts in every list of hosts, such as `managers` and `replicas`.
- * The new list entries and their order are taken from the playbook (`declared`).
+ * Replaces a host with its successors in the host lists, such as `managers` and `replicas`.
+ * @param declared the current playbook's sections, which supply the new entries and their order
  */
 export function withMemberReplaced(
   sections: ClusterSections,

@@ -21,8 +21,8 @@ export const isDtrCutOff = ({ dtr, groups: { balancers } }: Diagnosis): boolean 
   balancers.members.every(({ state }) => state === 'silent')
 
 /**
- * True if some load balancers or registry hosts need to be started or set up, and a repair is allowed to do that.
- * A repair is not allowed if it would push an unapplied playbook edit to the hosts that are still running.
+ * True if a repair can safely start or set up the missing load balancers or registry hosts.
+ * A repair is unsafe if it would also roll out a pending playbook edit to the running hosts.
  */
 export function canPoolBeMended(d: Diagnosis, name: 'balancers' | 'registry'): boolean {
   const wouldSpreadEdit =
@@ -35,8 +35,8 @@ export const needsPerson = ({ data }: Diagnosis): boolean => data.is === 'lost' 
 export const isVolumeUnseen = ({ data }: Diagnosis): boolean =>
   data.is === 'lost' && data.part === 'volume' && !!data.isUnseen
 /**
- * True if a volume is on a node that is unreachable and has been removed from the swarm, so that the volume cannot come back.
- * False if a host merely refuses the SSH login, since that host is still alive.
+ * True if a volume is gone for good, because its node is unreachable and was removed from the swarm.
+ * A host that just refuses the SSH login is still alive, and so does not count as gone.
  */
 export const isVolumeGivenUp = (d: Diagnosis): boolean =>
   isVolumeUnseen(d) && d.areSilentHomesUnlisted && d.loginHelp === undefined
@@ -68,8 +68,8 @@ export const listHostsDroppedByDtr = ({ groups }: Diagnosis) =>
     !isListed && state === 'silent' ? host : [],
   )
 /**
- * True if a new DTR replica needs to join while the host of a removed replica is unreachable.
- * A normal repair joins replicas one at a time, so it would get stuck waiting for the unreachable host.
+ * True if a new DTR replica must join while a removed replica's host is unreachable.
+ * A normal repair would get stuck waiting for that host.
  */
 export const mustJoinBesideDroppedReplica = (d: Diagnosis): boolean =>
   onMove('replicas', 'join')(d) && listHostsDroppedByDtr(d).length > 0
@@ -78,10 +78,7 @@ export const listHostsDroppedOnlyByDtr = (d: Diagnosis) =>
 export const listHostsToBringBack = (d: Diagnosis) =>
   d.silent.filter(host => ![...d.unlisted, ...listHostsDroppedByDtr(d)].includes(host))
 
-/**
- * True if the swarm or DTR has no visible quorum, and one of its hosts is unreachable.
- * The swarm or DTR may then look as if it were not installed, although it still exists on the unreachable host.
- */
+/** True if the swarm or DTR may still exist on an unreachable host, even if it seems not to be installed. */
 export const maySilentHostHaveCluster = (d: Diagnosis): boolean =>
   (d.groups.managers.quorum !== 'held' && hasSilent(d, 'managers')) ||
   (lacksQuorum(d, 'replicas') && listListed(d.groups.replicas).some(({ state }) => state === 'silent'))

@@ -36,11 +36,11 @@ interface Setting {
   readonly key: string
   readonly valueCheck: Check
   /**
-   * A check that passes while the service on the host is healthy, so that a wrong value must be due to a different configuration.
-   * Undefined for settings that can also be wrong because the host is damaged or is being repaired.
+   * Checks that the service is healthy. On a healthy host, a wrong value proves that the configuration is different.
+   * Undefined if damage or a running repair could also explain a wrong value.
    */
   readonly healthCheck?: Check
-  /** True if the setting stays on a host after it leaves the cluster, so that it is no proof of membership. */
+  /** True if a host keeps this setting after it leaves the cluster. The setting then does not prove that the host is a member. */
   readonly staysAfterHostLeaves?: true
 }
 
@@ -174,8 +174,8 @@ function findOldVirtualIp(lastApplied: Topology, playbook: Topology) {
 }
 
 /**
- * Lists the load balancers that can confirm that the previously applied virtual IP is still in use.
- * Returns an empty list if the playbook has changed the IP's network interface, because no query reports the interface.
+ * Lists the load balancers that we can ask whether the old virtual IP is still in use.
+ * No query reports the IP's network interface, so the list is empty if the user has edited that interface.
  */
 function listWitnessesOfOldVirtualIp(lastApplied: Topology, playbook: Topology): readonly HostName[] {
   const oldVirtualIp = findOldVirtualIp(lastApplied, playbook)
@@ -206,7 +206,7 @@ function isWrongOnHealthyMember({ valueCheck, healthCheck }: Setting, facts: Fac
 /** Lists the playbook keys, such as 'dtr.version', for which a healthy host has a different version or port than expected. */
 export function listViolatedKeys(topology: Topology, facts: Facts): readonly string[] {
   const violated = listSettings(topology).filter(setting => isWrongOnHealthyMember(setting, facts))
-  // Ignore node labels and availability. If someone has changed a label or drained a node by hand, a repair simply reverts that.
+  // Changed node labels and drained nodes are not listed, because a repair simply reverts such manual changes.
   return [...new Set(violated.map(({ key }) => key))].filter(key => key !== 'swarm.nodes')
 }
 
@@ -216,9 +216,9 @@ export interface Contradiction {
 }
 
 /**
- * Helps to decide which of two configurations the cluster runs, such as the last applied one and the current playbook. Lists the
- * evidence against `candidate`: each healthy host that lacks a setting of `candidate`, or has a setting of `alternative` instead.
- * Settings that are equal in both configurations are skipped, since the choice makes no difference to them.
+ * Lists the evidence that the cluster does not run the configuration `candidate`.
+ * The caller uses it to choose between two configurations, such as the last applied playbook and the current playbook.
+ * Only the settings in which the two configurations differ are checked.
  */
 export function listEvidenceAgainstTopology(
   candidate: Topology,
@@ -242,9 +242,8 @@ export function listEvidenceAgainstTopology(
 }
 
 /**
- * The playbook's virtual IP for the load balancers may differ from the IP in the configuration that the hosts have
- * stored. In that case, returns a reason to distrust the stored configuration, unless some load balancer confirms
- * that it still has the old IP.
+ * Reports that the virtual IP stored on the hosts may be out of date.
+ * If the playbook has a different IP, we trust the stored IP only when a load balancer confirms that it still uses that IP.
  */
 export function listDoubtsThatOldVirtualIpIsInUse(
   lastApplied: Topology,
@@ -270,7 +269,7 @@ export function listInstallationQueries({ registry, loadBalancer }: Topology, ho
   return queries
 }
 
-/** True if a host is seen to have no part of the cluster, like a new machine. */
+/** True if a host is known to have nothing of the cluster installed, like a new machine. */
 export function isWiped(topology: Topology, facts: Facts, host: HostName): boolean {
   const { docker, registry } = topology
   const installationQueries = listInstallationQueries(topology, host)

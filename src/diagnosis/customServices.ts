@@ -43,8 +43,8 @@ function isOnNoHost(service: CustomService, facts: Facts): boolean {
 }
 
 /**
- * Builds a service's quorum. Once the service exists, every declared member counts, even on a wiped host: the others still expect
- * its vote. If the service has a `members.remove` command, its own member list decides instead.
+ * Builds the list of a service's voting members. A member on a wiped host still counts, because the other members still expect
+ * its vote. For a service with a `members.remove` command, we take the voters from the service's own member list.
  */
 export function buildServiceQuorum(service: CustomService, facts: Facts): Quorum {
   const isFirstInstallation = isOnNoHost(service, facts)
@@ -71,8 +71,8 @@ function listVotersNotInPlaybook(service: CustomService, membership: Membership)
   return stillListedByService.map(({ word, host, running, isRunning }): Voter => {
     const listed = buildListedCheck(service, healthyMember, [word])
     if (running) return { name: host ?? word, member: listed, up: running }
-    // This member's machine is not in the playbook, so the plan cannot query it.
-    // Count the member as up if it was seen running earlier, and as unknown otherwise.
+    // We cannot query this member, because its machine is not in the playbook.
+    // So it counts as up only if we saw it running earlier.
     const never = { ...listed, is: { isListed: false } }
     return { name: word, member: listed, ...(isRunning ? { up: listed } : { up: never, untold: listed }) }
   })
@@ -83,7 +83,7 @@ export function diagnoseCustomService(service: CustomService, facts: Facts): Cus
   if (isOnNoHost(service, facts)) return { ...counts, is: 'absent' }
   const hasQuorum = counts.spare >= 0
   if (hasQuorum) return { ...counts, is: counts.up === counts.members ? 'healthy' : 'degraded' }
-  // The unreachable members may still have a quorum, unless every reachable, running member reports itself unhealthy.
+  // The unreachable members may still have a quorum. Report a lost quorum only if the members that we can reach prove it.
   const answers = service.members.flatMap(member => lookUpAnswer(healthQuery(service, member), facts) ?? [])
   const running = answers.filter(({ unit }) => unit === 'running')
   const areAllRunningUnhealthy = running.length > 0 && running.every(({ healthy }) => healthy === false)
@@ -97,9 +97,8 @@ export function listLeaders(service: CustomService, facts: Facts): readonly stri
 }
 
 /**
- * True if the playbook's `client.read` test passes on a member that is not the leader. Only then do we expect the
- * test to pass on every member: some clients work only against the leader, and a test that fails everywhere may
- * depend on a step that has not run yet.
+ * True if followers can serve clients, so that we can expect the `client.read` test to pass on every member.
+ * In some services, only the leader serves clients. The test may also fail everywhere until a later step has run.
  */
 export function doFollowersServeClients(service: CustomService, facts: Facts): boolean {
   const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
@@ -110,20 +109,17 @@ export function doFollowersServeClients(service: CustomService, facts: Facts): b
   return servingNonLeaders.length > possibleLeadersAmongThem
 }
 
-/**
- * True if the service has several members, but the playbook defines neither a `leader` nor an `identity` command for it.
- * The service may then have a leader that we cannot detect, and that leader may be the only member that serves clients.
- */
+/** True if the service may have a leader that we cannot identify, because the playbook gives us no command to find it. */
 export function mayHaveUndetectableLeader(service: CustomService): boolean {
   return service.members.length > 1 && !hasCommand(service, 'leader') && !hasCommand(service, 'identity')
 }
 
 /**
- * Tells whether the service needs `bootstrap` to start.
- * It does not if enough members run with their data, since the `healthy` command may be at fault then.
+ * Decides whether the service needs its `bootstrap` command to start.
+ * A service with enough running members is never bootstrapped, even if it looks unhealthy: its `healthy` command may be broken.
  */
 export function diagnoseColdStart(service: CustomService, facts: Facts): 'no' | 'due' | 'awaitsAnswers' {
-  // A member outside the playbook cannot be stopped and inspected, and may have the newest data.
+  // Never bootstrap a service that has members outside the playbook. They may have the newest data, and we cannot inspect them.
   if (!hasCommand(service, 'bootstrap') || service.outsiders?.length) return 'no'
   const group = readServiceMembers(service, facts)
   const [running, silent] = [listWanted(group, 'up'), listWanted(group, 'silent')]
@@ -148,8 +144,8 @@ function isMemberEmpty(service: CustomService, member: ServiceMember, facts: Fac
 }
 
 /**
- * True if no member of the service has any data, and at least one member is not even installed, as after a disk replacement.
- * A repair leaves this state behind if it is interrupted before it has restored the data.
+ * True if the service is half reinstalled and has no data.
+ * An interrupted repair after a disk replacement leaves this state behind.
  */
 export function isLeftWithEmptyMembers(service: CustomService, facts: Facts): boolean {
   return (
@@ -158,7 +154,7 @@ export function isLeftWithEmptyMembers(service: CustomService, facts: Facts): bo
   )
 }
 
-/** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
+/** Returns the cluster id that every member must have. Returns undefined for a cluster that is new, lost or split. */
 export function findExpectedClusterId(service: CustomService, facts: Facts): string | undefined {
   const { is: verdict, notedId: idAtLastApply, observedId } = compareClusters(service, facts)
   const areMembersOneCluster = verdict === 'agreed'
@@ -166,7 +162,7 @@ export function findExpectedClusterId(service: CustomService, facts: Facts): str
   return idAtLastApply ?? observedId
 }
 
-/** Describes how the members disagree, if a member of another cluster is running and so reachable by clients. */
+/** Reports a running member that belongs to the wrong cluster. Such a member is a risk because clients can reach it. */
 export function explainRunningMemberOfOtherCluster(service: CustomService, facts: Facts): string | undefined {
   const agreement = compareClusters(service, facts)
   const foreignHosts = listHostsOfOtherClusters(agreement)
@@ -179,8 +175,8 @@ export function explainRunningMemberOfOtherCluster(service: CustomService, facts
 
 /** Lists the hosts on which the service's systemd unit or its data is known to be missing. */
 function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): readonly HostName[] {
-  // The playbook's `identity` command prints the cluster's id. Empty output proves that the data is gone only if we expect an id.
-  // We do if an id was saved earlier, or if the saved id may have been lost together with a disk.
+  // A missing cluster id shows data loss only if the service had an id before.
+  // We assume that it had an id if we saved the id earlier, or if a replaced disk may have taken the saved id with it.
   const isIdExpected =
     compareClusters(service, facts).notedId !== undefined || isLeftWithEmptyMembers(service, facts)
   const emptyMembers = service.members.filter(member => {
@@ -219,7 +215,7 @@ export function explainMissingServiceData(service: CustomService, facts: Facts):
     : undefined
 }
 
-/** Prepares the user's text to follow a colon. Several lines begin on a line of their own. */
+/** Formats text to follow a colon. Multi-line text starts on a new line. */
 function formatAfterColon(text: string): string {
   const lines = text.trim()
   return (lines.includes('\n') ? '\n' : ' ') + lines

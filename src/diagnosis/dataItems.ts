@@ -35,8 +35,7 @@ export interface MissingData {
   /** The sign of the loss, such as 'volume shop_orders is gone from w1'. */
   readonly symptom: string
   /**
-   * True if a backup probably contains this data.
-   * In that case, runbook refuses to change the hosts until it can read the backup store.
+   * True if a backup probably contains this data. runbook then refuses to change the hosts while the backup store is unreadable.
    */
   readonly needsStore: boolean
   /** Absent for a service. */
@@ -100,8 +99,8 @@ export function listMissingData(
 }
 
 /**
- * If the cluster was restored from an older backup although a newer good backup exists, the user must have chosen it on purpose.
- * This flags the older backup as the user's choice, so that further restores use it too, until the next backup is made.
+ * Makes further restores use the same backup as the last restore, if the user chose that backup on purpose.
+ * We infer such a choice when the last restore skipped a newer good backup. The choice holds until the next backup is made.
  */
 function withRestoredSetNamed<Backup extends ListedBackup>(
   topology: Topology,
@@ -147,8 +146,8 @@ export function chooseRestoreOptions<Backup extends ListedBackup>(
     // A restore reads a single backup, so volumes whose newest data is in different backups are restored one by one.
     const haveSeveralBackups = new Set(alone.map(({ source }) => source)).size > 1
     const single = haveSeveralBackups && alone.find(({ canComeAlone }) => canComeAlone)
-    // A restore of the whole cluster would also bring back a wiped node or a removed stack, but it may have to wait for every
-    // unreachable host. So restore just the volumes if a host is unreachable, or if nothing else is missing.
+    // Restore just the volumes if nothing else is missing.
+    // Do the same if a host is unreachable, because a restore of the whole cluster might wait for that host.
     const isAlone = silentHosts.length > 0 || all.every(({ canComeAlone }) => canComeAlone)
     const next = single ? [single] : restoreTogether(all, isAlone)
     return [...next, ...alone.filter(({ part }) => !next.some(one => one.part === part))]
@@ -160,8 +159,7 @@ export function chooseRestoreOptions<Backup extends ListedBackup>(
   }
   const lostVolumes = missing.filter(({ volume, isUnseen }) => volume && !isUnseen)
   const unseenVolumes = missing.filter(({ isUnseen }) => isUnseen)
-  // A volume on an unreachable host may come back with that host. So suggest abandoning the host and restoring the volume only if
-  // there is a backup that `runbook repair` would actually agree to restore.
+  // A volume on an unreachable host may still come back. Suggest giving up on that host only if a usable backup exists.
   const isUsable = ({ source, wanted }: RestoreOption<Backup>) =>
     explainDamage(source, wanted) === undefined && !mustBeNamed(source)
   return [

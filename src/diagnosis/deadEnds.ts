@@ -58,8 +58,8 @@ export function explainWhyDtrMembersCheckCannotPass(
   const ghostId = expectsAllMembersUp && memberIds.find(id => !installedIds.includes(id))
   if (ghostId)
     return `DTR lists replica ${ghostId}, which has no containers on any host of this plan; ${HELP}`
-  // DTR lists a new replica only after that replica has sent its first health report.
-  // So a replica that has containers on this host may still be joining, and must not be reported as removed.
+  // A replica that has containers on this host may still be joining, so do not report it as removed.
+  // DTR lists a new replica only after the replica's first health report.
   const maybeJoiningIds = listInstalledReplicaIds([host], facts) ?? []
   const removedId = listMemberIds(expectedStatus).find(id => ![...memberIds, ...maybeJoiningIds].includes(id))
   return removedId && `DTR has removed replica ${removedId}, which has to rejoin; ${HELP}`

@@ -141,8 +141,8 @@ export function diagnose(
     hasDeadFormerMember: hasDeadFormerMember(context),
     unlistedMembers: {
       nodes: listDeadUnlistedNodes(topology, facts),
-      // While the playbook has unapplied edits, replicas can be removed only by `runbook repair`.
-      // That command never removes a healthy replica, so do not list healthy replicas in that case.
+      // Leave out healthy replicas while the playbook has unapplied edits.
+      // At such a time, only `runbook repair` can remove replicas, and it never removes a healthy replica.
       replicas: (membership?.members ?? [])
         .filter(({ state }) => state !== 'healthy' || !externalState.edit)
         .map(({ id }) => id)
@@ -154,8 +154,8 @@ export function diagnose(
 }
 
 /**
- * True if the registry's shared storage is down. On a host that has not joined the registry yet, the storage folder may be
- * missing simply because the host is not set up. A failure to mount an NFS export cannot be explained in that way.
+ * True if the registry's shared storage is down.
+ * A missing storage folder on a new host does not count, because that host is simply not set up yet.
  */
 function isSharedStorageDown(context: RecoveryContext, { replicas, registry }: Groups): boolean {
   const newcomers = [
@@ -169,8 +169,8 @@ function isSharedStorageDown(context: RecoveryContext, { replicas, registry }: G
 }
 
 /**
- * True if DTR's storage has failed, there is no backup to restore into the new storage, and a host is unreachable as well.
- * Without this check, `runbook status` would give advice on the unreachable host and not mention the storage.
+ * True if the user must bring DTR's failed storage back, because there is no backup to restore.
+ * We need this check when a host is unreachable too, so that the advice on that host does not hide the storage failure.
  */
 function mustAwaitLostStorage({ topology, facts, lost }: RecoveryContext, { data }: ExternalState): boolean {
   if (!topology.dtr || lost.length === 0 || data.is !== 'intact' || isAccepted(topology, 'RB0858'))
@@ -196,8 +196,8 @@ function findStrandedVolume(volumes: ReturnType<typeof locateVolumes>): Diagnosi
 function diagnoseDtr(context: RecoveryContext): Diagnosis['dtr'] {
   const { topology, facts } = context
   const verdict = assessDtr(context)?.diagnosis.verdict ?? 'unused'
-  // Report 'noBalancer' only if every replica is healthy. An unhealthy replica needs a repair, and planning that repair requires
-  // a working DTR login, so the failing login remains the problem to report.
+  // Blame the load balancer only if every replica is healthy.
+  // With an unhealthy replica, the failing login is the main problem, because repairing a replica requires a DTR login.
   const lacksOnlyBalancer =
     findBalancersToStart(topology, facts).length > 0 &&
     topology.dtr?.replicas.every(replica => checkHolds(buildPingHealthyCheck(replica), facts)) === true

@@ -11,21 +11,21 @@ import type { Groups } from './groups.ts'
 import type { ProductHealth } from '../compile/product.ts'
 import type { ShareFault } from './lostShare.ts'
 
-/** Whether the users' data is on the hosts. Only the backup store can show whether missing data was lost or never existed. */
+/** Whether the users' data is on the hosts. Missing data may never have existed, so only a backup can prove that it was lost. */
 export type DataState =
-  /** Nothing is missing that a backup has, or the playbook accepts the loss. */
+  /** No backed-up data is missing, or the playbook accepts the loss. */
   | { readonly is: 'intact' }
   /**
-   * Data may be missing, but we cannot tell. Either the backup store is unreadable, or (`mayBeInRepository`) the backups may
-   * exist only in the restic repository and have not been fetched from there.
+   * We cannot tell whether data is missing, because the backups are not available.
+   * `mayBeInRepository` means that the backups may still have to be fetched from the restic repository.
    */
   | { readonly is: 'unknown'; readonly mayBeInRepository?: true }
   | {
       readonly is: 'lost'
-      /** 'images': the registry runs, but its users' images cannot be pulled. */
+      /** What was lost. 'images' means that the registry runs, but its users' images cannot be pulled. */
       readonly part: 'cluster' | 'dtr' | 'openRegistry' | 'images' | 'volume' | 'service'
       readonly recipe?: RecipeName
-      /** True if the storage or volume could not be inspected, and so may still have the data. */
+      /** True if we could not inspect the storage or volume. The data may still be there. */
       readonly isUnseen?: true
       /**
        * The location of the registry's old storage, if that storage has failed. The restore writes the images to the new storage.
@@ -53,7 +53,7 @@ export interface Diagnosis {
    * They will not rejoin by themselves if they are switched on again.
    */
   readonly unlisted: readonly HostName[]
-  /** True if some backed-up volumes are on unreachable hosts, and none of these hosts is in the swarm's node list any more. */
+  /** True if backed-up volumes are on unreachable hosts, and the swarm has already removed all of those hosts. */
   readonly areSilentHomesUnlisted: boolean
   readonly groups: Groups
   /** The managers and DTR replicas that are still cluster members, although their hosts were removed from the playbook. */
@@ -77,7 +77,7 @@ export interface Diagnosis {
   readonly refusingMachines?: readonly string[]
   /** The hosts that hold no data because they are only load balancers. This includes old machines that the playbook replaces. */
   readonly hostsWithoutData?: readonly string[]
-  /** The names that clients resolve to the balancers' own addresses. Empty if the balancers share an address. */
+  /** The DNS names that point directly at the load balancers. Empty if the load balancers share a virtual IP. */
   readonly balancerDnsNames?: readonly string[]
   readonly areAllSilent: boolean
   /** A message on how to fix the SSH login, if a host is running but refuses runbook's login. */
@@ -89,10 +89,10 @@ export interface Diagnosis {
   readonly endingCertificates?: readonly (NonNullable<ClientEndpoint['certificate']> & {
     readonly hasEnded: boolean
   })[]
-  /** The playbook's sections whose renewed certificate a repair can install. */
+  /** The playbook sections that have a renewed certificate, which a repair can install. */
   readonly renewableSections?: readonly string[]
   readonly section: 'ucp' | 'swarm'
-  /** True if stopped engines or replicas keep the cluster from working. */
+  /** True if the cluster is down because Docker Engines or DTR replicas are stopped. */
   readonly isAsleep: boolean
   readonly enginesToStart: readonly HostName[]
   readonly swarm: ProductHealth['state'] | 'unused'
@@ -113,13 +113,13 @@ export interface Diagnosis {
   /** True if a host of the registry cannot read the storage at this moment. */
   readonly isStorageAway: boolean
   readonly isStorageFull: boolean
-  /** The registry hosts that store images on their local disk instead of the shared storage, or did so earlier. */
+  /** The registry hosts that have lost their mount of the shared storage, now or in the past. */
   readonly shareFaults?: readonly ShareFault[]
   /** The hosts whose members pass their health checks but fail client requests. */
   readonly hostsFailingClients?: readonly HostName[]
   /**
-   * The services under `services:` that have lost their quorum, or cannot have a quorum without the unreachable hosts.
-   * `whenLost` is the text in which the playbook's author describes what to do in that case.
+   * The user-defined services that have no quorum among their reachable members.
+   * `whenLost` is the playbook author's advice for that situation.
    */
   readonly servicesWithoutQuorum: readonly {
     readonly name: string
@@ -138,8 +138,8 @@ export interface Diagnosis {
    */
   readonly hasDeadFormerMember: boolean
   /**
-   * The dead swarm nodes and the DTR replicas that are still in the cluster, but are not part of its expected configuration.
-   * The user can copy this object into the playbook's `absent` section to have them removed.
+   * Leftover cluster members that the configuration no longer lists: dead swarm nodes, and DTR replicas.
+   * The user can have them removed by copying this object into the playbook's `absent` section.
    */
   readonly unlistedMembers: { readonly nodes: readonly string[]; readonly replicas: readonly string[] }
   /** True if a service under `services:` reports itself healthy, but the playbook's client test fails on every member. */
@@ -150,18 +150,15 @@ export interface Diagnosis {
   readonly dueCommands?: readonly { readonly service: string; readonly command: string }[]
   readonly crashingDatabase?: { readonly service: string; readonly volume: string } | undefined
   readonly data: DataState
-  /** A volume whose service runs on another node than its data. */
+  /** A volume that was left behind when its service moved to another node. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
   readonly isVolumeLost: boolean
   /**
-   * The volumes that have no backup, and whose node is unreachable or was removed from the playbook.
-   * A volume is listed only if a placement constraint ties its services to that node.
+   * Volumes that are gone together with their node, and have no backup.
+   * Their services are pinned to that node, and so cannot start.
    */
   readonly volumesLostWithNode?: readonly { readonly name: string; readonly host: HostName }[]
-  /**
-   * True if the stacks use volumes and some node has been wiped, so that a volume may have been lost with it.
-   * We cannot know for sure until the swarm has a leader and can report which node had the volumes.
-   */
+  /** True if a wiped node may have had one of the stacks' volumes. We can find out only once the swarm has a leader again. */
   readonly mayVolumeBeLost: boolean
   /**
    * A message for this situation: a volume was restored to another node while its own node was down, and that node is now back
@@ -193,8 +190,8 @@ export interface Diagnosis {
   readonly mustRemoveMember?: boolean
   readonly edit?: Edit | undefined
   /**
-   * True if a user-defined step has work to do on a healthy host. The hosts do not store which user-defined steps were applied,
-   * so we cannot tell whether the user has edited the step or someone has changed the host by hand.
+   * True if the user may have edited a user-defined step, because the step has work to do on a healthy host.
+   * A manual change on the host would look the same, since the hosts do not store which steps were applied.
    */
   readonly mayStepsBeEdited?: boolean
   /** True if the playbook has edits that were never applied, and a repair would roll some of these edits out to healthy hosts. */

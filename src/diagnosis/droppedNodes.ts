@@ -1,4 +1,4 @@
-/** Hosts that still consider themselves nodes although the swarm has removed them, and that the playbook wants back as nodes. */
+/** Finds nodes that must rejoin the swarm: the swarm has removed them, but they still consider themselves members. */
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { FactRef, HostName } from '../plan/step.ts'
@@ -11,7 +11,7 @@ import { diagnoseSwarm } from './swarm.ts'
 import { getUcpVersion } from './ucpNodes.ts'
 import { findCopy } from './volumes.ts'
 
-/** Lists the queries that ask a node for the ids of its managers, for each node that is not in this swarm's node list. */
+/** Lists the queries that ask each node outside this swarm for the ids of its managers. */
 export function listDroppedNodeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   return diagnoseSwarm(topology, facts).foreign.flatMap(host => {
     const nodeId = getSwarmField(facts, host, 'nodeId')
@@ -51,8 +51,8 @@ export function explainWhyNodeIsNotCleared(
 }
 
 /**
- * A worker does not know its swarm's id. The managers' addresses alone would also match a former swarm on the same machines,
- * and their node ids alone would match a copy that was restored from a backup.
+ * True if a worker belongs to this swarm. A worker does not know its swarm's id, so we compare its list of managers.
+ * Both addresses and node ids must match: an earlier swarm may share the addresses, and a restored copy may share the ids.
  */
 function followsOnlyCurrentManagers(topology: Topology, facts: Facts, host: HostName): boolean {
   const managers = diagnoseSwarm(topology, facts).nodes.filter(({ role }) => role === 'manager')

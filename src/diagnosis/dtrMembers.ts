@@ -96,8 +96,8 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     return status ? [{ replica, status }] : []
   })
   const memberLists = responses.filter(({ status }) => status.members)
-  // Ignore the member lists of DTR replicas that an emergency repair dropped from the cluster, because those lists are outdated.
-  // A dropped replica is recognized like this: it lists another replica, but that replica does not list it back.
+  // Ignore the outdated member list of a replica that an emergency repair has removed.
+  // Such a replica still lists the other replicas, but they no longer list it.
   const trustedLists = memberLists.filter(
     ({ replica, status }) =>
       !memberLists.some(other => status.members?.[other.replica.id] && !other.status.members?.[replica.id]),
@@ -120,7 +120,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
       return { id, state, host, version: onHost?.version ?? '', ...ports }
     })
   const ids = new Set(members.map(member => member.id))
-  // Stopped replicas count, but leftovers that DTR's database does not list do not.
+  // Collect the versions of DTR's members, including stopped members. Skip leftover replicas that DTR does not list.
   const versions = installed
     .filter(replica => replica.version !== '' && (!reportingReplica || ids.has(replica.id)))
     .map(replica => replica.version)
@@ -212,7 +212,7 @@ export function findUnlistedInstalledReplicas(
   )
 }
 
-/** True if the host's Docker Engine is stopped, unless its disk shows that it has no container of DTR. */
+/** True if Docker is stopped on the host, and we cannot rule out that the host has a DTR replica. */
 export function mayHaveReplicaOnStoppedEngine(facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
   const names = 'containers' in state ? Object.keys(state.containers) : undefined

@@ -1,4 +1,4 @@
-/** The Docker Engines as a group. */
+/** Reads the state of the Docker Engine on each host. */
 
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'

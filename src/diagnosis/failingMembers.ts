@@ -1,5 +1,6 @@
 /**
- * Registry members that pass their health checks but fail client requests. A test through the balancer reaches only one member.
+ * Finds registry hosts that pass their health checks but fail client requests.
+ * Each host is tested directly, because a request through the load balancer would reach just one host.
  */
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { FactRef, HostName } from '../plan/step.ts'
@@ -46,8 +47,7 @@ function readOpenRegistryTests(topology: Topology, facts: Facts): readonly Membe
 
 /** Lists the members that fail a test which another member passes. A test that fails everywhere is not blamed on any member. */
 export function listFailingMembers(topology: Topology, facts: Facts): readonly FailingMember[] {
-  // If images were pushed to one member's local disk, the healthy members cannot serve them,
-  // so the tests would blame the wrong ones.
+  // Skip the tests if images may be on one host's local disk. The healthy hosts would fail to serve those images, and be blamed.
   const actions = mayImagesBeOnLocalDisk(topology, facts) ? [] : (['pull', 'push'] as const)
   const tests = [...readReplicaTests(topology, facts), ...readOpenRegistryTests(topology, facts)]
   const worksSomewhere = actions.filter(action => tests.some(test => test[action] === 'ok'))
@@ -58,10 +58,7 @@ export function listFailingMembers(topology: Topology, facts: Facts): readonly F
   })
 }
 
-/**
- * True if client requests may reach the registry on this host: the registry passes its health check, and is not known to be
- * excluded by the load balancer.
- */
+/** True if the load balancer may send client requests to the registry on this host. */
 export function mayGetClients(topology: Topology, facts: Facts, host: HostName): boolean {
   if (!passesHealthCheck(topology, facts, host)) return false
   const { loadBalancer: spec, dtr } = topology
@@ -75,10 +72,7 @@ export function mayGetClients(topology: Topology, facts: Facts, host: HostName):
   return entries.some(entry => entry.host === host && entry.mayGetClients)
 }
 
-/**
- * To detect lost images, runbook test-pulls a few images through one registry host. Returns true if these pulls may fail because
- * of a problem with a host, so that a failed pull does not prove that images are lost.
- */
+/** True if a faulty host could make our test pulls fail. A failed pull then does not prove that images are lost. */
 export function isImageSampleMisleading(topology: Topology, facts: Facts): boolean {
   const [sample] = listImageSampleQueries(topology, facts)
   const isSampledMember = ({ host, action }: FailingMember) => host === sample?.host && action === 'pull'

@@ -1,6 +1,6 @@
 /**
- * A storage that was down when its backup was restored to another storage.
- * If it returns, it has the images pushed after that backup.
+ * Checks the registry's former storage, which was replaced during an outage.
+ * If the former storage comes back, it still has the images that were pushed after the last backup.
  */
 import { isAccepted } from '../compile/accept.ts'
 import { createFinding, type Finding } from '../findings/finding.ts'
@@ -28,7 +28,7 @@ export function listFormerStorageQueries(topology: Topology, facts: Facts) {
   return query ? [query] : []
 }
 
-/** Reports the former storage until it is confirmed to have no images, or the playbook accepts their loss. */
+/** Reports that the former storage may still have images. The user can silence this by accepting the loss of those images. */
 export function checkFormerStorage(topology: Topology, facts: Facts): readonly Finding[] {
   const [query] = listFormerStorageQueries(topology, facts)
   const remains = query && lookUpAnswer(query, facts)

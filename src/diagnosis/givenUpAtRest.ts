@@ -1,9 +1,9 @@
 /**
- * Finds the managers and DTR replicas that were removed from the cluster during a recovery, on hosts where Docker is now stopped.
- * Starting Docker there would start them with their old state, and together they could form a second swarm or a second DTR.
+ * Finds stopped managers and DTR replicas that a recovery has removed from the cluster.
+ * They must not be started, because they could form a second swarm or a second DTR from their old state.
  *
  * We recognize a removed replica by the time of its last database write. This works only if DTR kept writing for a minute after
- * the replica stopped. If we overlook a minority of the replicas, they get started, but they are too few to form a quorum.
+ * the replica stopped. Overlooking a minority of the replicas is harmless, because a minority cannot form a quorum.
  */
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
@@ -76,8 +76,8 @@ export function listLastKnownPeers(topology: Topology, facts: Facts, host: HostN
 }
 
 /**
- * Looks for a stopped manager that had removed all the currently running managers from the swarm, and so has newer state than
- * they do. Returns the list of managers that is saved on the stopped manager's disk, or undefined if there is no such manager.
+ * Detects that all running managers are outdated, because a manager that is now stopped had removed them from the swarm.
+ * Returns the list of managers from the stopped manager's disk.
  */
 export function findNewerManagerListOnDisk(
   topology: Topology,
@@ -116,17 +116,17 @@ export function listStoppedReplicasDroppedByDtr(
   const dropped = stoppedReplicas.filter(
     ({ id }) => !membership.members.some(member => member.id === id) && !isFromInterruptedJoin(id),
   )
-  // A single removed replica is too few to form a second DTR.
-  // If the playbook no longer lists that replica either, it cannot get in the way of a join, so it is safe to start its host.
+  // It is safe to start a single removed replica, because it cannot form a second DTR alone.
+  // The replica must be gone from the playbook too, so that it cannot block a join.
   const isHarmless =
     dropped.length + membership.leftovers.length === 1 && !dropped.some(({ id }) => findPlanned(id))
   return isHarmless ? [] : dropped
 }
 
 /**
- * Finds the hosts whose DTR replica was dropped during a recovery. The hosts store a list of dropped replicas, but that list may
- * be outdated. So a listed replica is returned only if a replica that was kept has newer data. If all kept replicas are gone, the
- * dropped replica with the newest data is not returned, so that a repair can rebuild DTR from it.
+ * Finds the hosts whose DTR replica was removed during a recovery. The hosts store a list of removed replicas.
+ * That list may be outdated, so we also require that another replica has newer data.
+ * If only removed replicas are left, the newest of them is spared, so that a repair can rebuild DTR from it.
  */
 export function findSupersededReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const recordedAsGivenUp = findRecord({ topology, facts })?.givenUp ?? []
@@ -146,8 +146,8 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
 const isClearlyOlder = (seconds: number, than: number) => seconds + LAST_WRITE_PRECISION_SECONDS < than
 
 /**
- * When the whole cluster is stopped, finds the workers whose DTR replica has older data than a majority of the replicas.
- * DTR may have removed such a replica, and we can find that out only once the majority is running. So these workers start last.
+ * Lists the workers to start last when the whole cluster is stopped.
+ * Their DTR replicas have old data, so DTR may have removed them. We can find that out only once the other replicas are running.
  */
 export function listLaggingDtrWorkersToStartLast(topology: Topology, facts: Facts): readonly HostName[] {
   const { replicas = [] } = topology.dtr ?? {}
@@ -167,10 +167,9 @@ export function listLaggingDtrWorkersToStartLast(topology: Topology, facts: Fact
 }
 
 /**
- * Works out which stopped replicas DTR has removed, when DTR cannot list its members. DTR's database needs a
- * majority to write. So if at least half of the replicas have missed writes, DTR must have removed them. A smaller
- * number of outdated replicas needs further evidence: either the hosts' stored list of dropped replicas names them,
- * or their hosts were removed from the swarm, as happens in a recovery.
+ * Infers which stopped replicas DTR has removed, from the times of their last database writes. DTR needs a majority to write.
+ * So if at least half of the replicas have missed writes, DTR must have removed them.
+ * With fewer outdated replicas, we need more evidence, such as the removal of their hosts from the swarm.
  */
 function inferDroppedReplicas(
   { topology, dtr }: DtrTopology,
@@ -180,7 +179,7 @@ function inferDroppedReplicas(
 ): readonly LeftoverReplica[] {
   const getWriteAtRest = ({ host }: LeftoverReplica) =>
     lookUpAnswer(stoppedEngineQuery(host), facts)?.writtenSeconds
-  // A running replica counts as up to date only if its database is healthy. Otherwise the stopped replicas may still be needed.
+  // A running replica with an unhealthy database does not count as up to date. It may still need the stopped replicas.
   const writes = dtr.replicas.map(replica => {
     if (lookUpAnswer(dtrPingQuery(replica), facts)?.database === true) return Infinity
     if (installed.some(({ id, running }) => id === replica.id && running)) return 0
@@ -198,8 +197,7 @@ function inferDroppedReplicas(
     replica => lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? 0,
   )
   const removed = listOlder(onDisks).filter(wasRemoved)
-  // Skip hosts that are swarm managers.
-  // The swarm may need them to be started for its own quorum, even if DTR has removed their replicas.
+  // Skip swarm managers. The swarm may need them for its quorum, even if DTR has removed their replicas.
   const superseded = findSupersededReplicaHosts(topology, facts).filter(host => !hasManagerState(facts, host))
   return stoppedReplicas.filter(replica => removed.includes(replica) || superseded.includes(replica.host))
 }

@@ -40,7 +40,7 @@ export function listNewcomers({ members }: Pick<Group, 'members'>): readonly Hos
   return members.filter(isNew).map(({ host }) => host)
 }
 
-/** Lists the playbook's hosts with a member that is seen to be down, gone or out of service. */
+/** Lists the playbook's hosts on which some part of the cluster is known to be broken. */
 export function listHostsOfBrokenMembers(groups: Groups): readonly HostName[] {
   const isBroken = ({ state, isOutOfService }: GroupMember) =>
     isOutOfService === true || state === 'stopped' || state === 'locked' || state === 'empty'

@@ -20,8 +20,8 @@ type NodeState =
   /** Docker is stopped, and its data folder shows that the host belongs to a swarm. */
   | { readonly is: 'asleep'; readonly role: Role; readonly containers: Containers }
   /**
-   * Docker reports the node as locked, in error or pending. The node does not work, but may have the last copy of the swarm's
-   * state. A pending node counts as halted only if it is in the node list of a swarm that has a leader.
+   * Docker reports the node as locked, in error or pending. Such a node may still have the last copy of the swarm's state.
+   * A pending node gets this state only while the swarm's leader still lists it.
    */
   | { readonly is: 'halted'; readonly why: Halt }
   /** A join timed out, and Docker still retries it. Docker refuses new joins meanwhile. */
@@ -32,20 +32,20 @@ type NodeState =
   | { readonly is: 'waiting' }
   | { readonly is: 'worker' }
   /**
-   * A running manager. `replacedBy` is normally empty. It is filled if the swarm once removed this manager, and all the managers
-   * that stayed have since been wiped: it then lists these wiped managers.
+   * A running manager. `replacedBy` is normally empty.
+   * If the swarm once removed this manager and the remaining managers were later wiped, it lists those wiped managers.
    */
   | { readonly is: 'manager'; readonly replacedBy: readonly string[] }
-  /** Still runs as a manager although the swarm has dropped it, so its state is out of date. */
+  /** The swarm has removed this manager, but the manager still runs with its outdated state. */
   | { readonly is: 'givenUp'; readonly replacedBy: readonly string[] }
 
 export type HostState = NodeState & {
   readonly engine: 'unknown' | 'none' | 'stopped' | 'running'
   /** True if Docker runs as a manager on this host, even if the swarm has removed the manager or the node is still pending. */
   readonly runsAsManager: boolean
-  /** True if this manager sees a Raft leader. That includes a leader which removed managers have elected among themselves. */
+  /** True if this manager sees a Raft leader. The leader may be outdated, since removed managers can elect their own. */
   readonly seesLeader: boolean
-  /** The managers that the running node knows. */
+  /** The node's own list of the swarm's managers. */
   readonly peers: readonly string[]
 }
 
@@ -58,7 +58,7 @@ const UNKNOWN: HostState = {
 }
 const statesByFacts = new WeakMap<Facts, ReadonlyMap<HostName, HostState>>()
 
-/** Returns the state of a host, as its own answers and those of the other hosts show it. */
+/** Returns a host's state as a swarm node. The answers of the other hosts are taken into account too. */
 export function diagnoseHost(facts: Facts, host: HostName): HostState {
   return statesByFacts.getOrInsertComputed(facts, () => diagnoseHosts(facts)).get(host) ?? UNKNOWN
 }
@@ -72,7 +72,7 @@ export function getHaltReason(facts: Facts, host: HostName): Halt | undefined {
   return state.is === 'halted' ? state.why : undefined
 }
 
-/** True if the host is seen to hold a manager's state: it runs as one, is locked, or has that state on its disk. */
+/** True if the host is known to be a swarm manager, whether it is running, locked or stopped. */
 export function hasManagerState(facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
   const isStoppedManager = state.is === 'asleep' && state.role === 'manager'
@@ -88,7 +88,7 @@ export function isActiveNode(facts: Facts, host: HostName): boolean {
   return ['worker', 'manager', 'givenUp'].includes(diagnoseHost(facts, host).is)
 }
 
-/** True if the host has no engine, or one that runs and is in no swarm. */
+/** True if the host is known to be in no swarm. A host whose Docker Engine is stopped does not count. */
 export function reportsNoSwarm(facts: Facts, host: HostName): boolean {
   return diagnoseHost(facts, host).is === 'empty' && !isEngineStopped(facts, host)
 }
@@ -99,7 +99,7 @@ export function isEngineStoppedWithEmptyDisk(facts: Facts, host: HostName): bool
   return state.is === 'empty' && state.containers !== undefined && Object.keys(state.containers).length === 0
 }
 
-/** Returns the hosts that see their swarm's leader. Dropped managers do not count, since their leader is outdated too. */
+/** Returns the managers that see the swarm's leader. Skips removed managers, which may have elected an outdated leader. */
 export function findManagersWithQuorum(hosts: readonly HostName[], facts: Facts): readonly HostName[] {
   return hosts.filter(host => diagnoseHost(facts, host).seesLeader && !wasGivenUp(facts, host))
 }

@@ -58,8 +58,8 @@ export function findNewestImageLossNote(topology: Topology, facts: Facts): LossN
 }
 
 /**
- * Returns the loss of images that an earlier run has recorded on the hosts.
- * Returns undefined if the loss has been resolved, or if it concerns a DTR that ran in a different swarm.
+ * Returns the unresolved loss of images that an earlier run has recorded on the hosts.
+ * Losses of an earlier swarm's DTR are ignored.
  */
 export function findRecordedImageLoss(topology: Topology, facts: Facts): ImageLoss | undefined {
   const { loss } = findNewestImageLossNote(topology, facts) ?? {}
@@ -67,9 +67,9 @@ export function findRecordedImageLoss(topology: Topology, facts: Facts): ImageLo
 }
 
 /**
- * True if a check of all tags proves that no image is missing any more. This needs a reliable list of the tags that should exist.
- * DTR provides that list, because its database keeps a tag even if the layers are gone.
- * The open-source registry loses its tags together with its storage, so for that registry the list must come from a backup.
+ * True if the check of the image tags proves that no image is missing. Such a proof needs a reliable list of the expected tags.
+ * DTR's database keeps that list even if the layers are lost.
+ * The open-source registry loses its tags together with its storage, so its list must come from a backup.
  */
 export function provesNoImageIsLost(
   { dtr }: Topology,
@@ -83,8 +83,8 @@ export function provesNoImageIsLost(
 }
 
 /**
- * Lists the queries that `findRecordedImageLoss` and `describeSignOfRegistryWipe` need. If the registry can still serve the test
- * image that runbook pushed, its storage was not wiped. It is then enough to ask the hosts for a loss that was recorded earlier.
+ * Lists the queries that detect lost images.
+ * Most are skipped while the registry still serves runbook's test image, because that proves that the storage was not wiped.
  */
 export function listImageLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const whetherLossWasRecorded = listNoteQueries(topology, facts)
@@ -127,7 +127,7 @@ export function describeSignOfRegistryWipe(topology: Topology, facts: Facts): st
   return isWiped ? "the registry's storage was wiped or replaced: runbook's test images are gone" : undefined
 }
 
-/** True if DTR's database lists the test image, and no replica finds its layers. */
+/** True if the layers of runbook's test image are gone, although DTR's database still lists the image. */
 function hasLostTestLayers(topology: DtrTopology, facts: Facts): boolean {
   const checks = topology.dtr.replicas.map(replica => buildImageIntactCheck(topology, replica))
   const areLayersMissing = checks.some(check => checkHolds({ ...check, is: { whole: false } }, facts))
@@ -141,7 +141,7 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
     const [check] = planNfsMount(topology, host)?.change.goal ?? []
     return check && getProperty(getProperty(lookUpAnswer(check, facts), when), 'source')
   }
-  // If all members mount the same export, check that export, even if the playbook now names another.
+  // Check the NFS export that the hosts really use. The playbook may already name a different export.
   const usedExports = registry.hosts.filter(hasPushed).map(host => getExport(host, 'boot'))
   const wantedExport = planNfsMount(topology, registry.hosts[0] ?? '')?.source
   const watchedExport = (new Set(usedExports).size === 1 ? usedExports[0] : undefined) ?? wantedExport
@@ -162,9 +162,8 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
     checkHolds({ ...buildSeesOwnImageCheck(topology, registry, host), is: 'absent' }, facts)
   if (getStorageFolder(topology.storage) === undefined && pushers.some(isAbsentAt)) return true
   if (watchedExport !== wantedExport) return false
-  // No host could look for the test images, because the registry is not running, the export is not mounted, or the test images
-  // may not have been pushed. So check whether the marker files that the hosts leave in the shared storage are gone. Every host
-  // writes its marker file before its other registry files, so the marker file should exist.
+  // No host could look for the test images, so check the marker files that the hosts leave in the shared storage.
+  // Each host writes its marker file first, so missing marker files mean that the storage was wiped.
   const markerCounts = listStorageMarkerQueries(topology).flatMap(query => {
     const view = witnesses.includes(query.host) ? lookUpAnswer(query, facts) : undefined
     return view && 'marks' in view ? Object.keys(objectOrEmpty(view.marks)).length : []

@@ -12,7 +12,7 @@ import { isBackupOf } from './backupOwner.ts'
 export const nameMaker = (set: BackupSet): string =>
   isOfSwarm(set) ? set.swarm.clusterId : nameClusterByMachines(set.machines ?? [])
 
-/** Load balancers are left out: they hold no data, and the replacement cluster may reuse them. */
+/** Identifies a cluster by its machines' addresses. Skips load balancers, because a replacement cluster may reuse them. */
 export function nameClusterByMachines(machines: readonly Machine[]): string {
   const withData = machines.filter(({ roles }) => roles.some(role => role !== 'loadBalancer'))
   return withData
@@ -31,9 +31,9 @@ function concernsMakerOf(set: BackupSet, takeover: Takeover): boolean {
 }
 
 /**
- * Describes which clusters are replaced when the backup `start` is restored into the new cluster `successor`.
- * These are the cluster that made the backup, and all other clusters that are related to that cluster through restores.
- * Returns undefined if no cluster is replaced, or if `earlier` already contains this replacement.
+ * Builds the entry that says which clusters the new cluster `successor` replaces by restoring the backup `start`.
+ * These are the backed-up cluster, and all clusters that are related to it through other restores.
+ * Returns undefined if there is nothing new to record.
  */
 export function buildTakeover(
   start: BackupSet,
@@ -86,8 +86,8 @@ export function withLineage<Backup extends ListedBackup>(
     const last = own.findLast(({ at }) => Date.parse(at) <= Date.parse(keptAt))
     if (!set || !last) return backup
     if (last.successor === nameMaker(set)) return { ...backup, predecessors: last.replaced }
-    // Going by its date, this backup was made after its cluster had been replaced, so we normally set `replacedAt`. There are two
-    // exceptions: a later restore has used this backup, or its date equals the time of the replacement and so may be inaccurate.
+    // This backup seems to come from a cluster that had already been replaced. Do not flag it if a later restore has used it.
+    // Do not flag it either if its date equals the time of the replacement, because that date may be inaccurate.
     const isStartingPoint = own.some(one => one.set === name)
     return isStartingPoint || last.at === keptAt ? backup : { ...backup, replacedAt: last.at }
   })

@@ -53,7 +53,9 @@ export interface Loss {
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
 
-/** If workers with an older UCP have outlived the managers, the plan has an upgrade step instead of an install step. */
+/**
+ * The steps that set UCP up. An upgrade counts too, because the plan upgrades UCP if workers with an older version have survived.
+ */
 const UCP_SETUP_KINDS: readonly KindName[] = ['ucp.install', 'ucp.upgrade']
 const FORCE_NEW_CLUSTER_KIND: KindName = 'docker.refound'
 const MEMBERSHIP_CHANGES = ['joinManager', 'joinWorker', 'rejoin', 'strike'] as const
@@ -100,8 +102,8 @@ function listQueriesWhetherStorageHasImages(
 }
 
 /**
- * True if the plan has a step that would cover up the loss, such as installing an empty registry. For the open-source registry,
- * steps that are postponed because their host is excluded count too, since `runbook resume` may run them later.
+ * True if the plan has a step that would cover up the loss, such as installing an empty registry.
+ * Postponed steps of the open-source registry count too, because `runbook resume` may run them later.
  */
 export function wouldHideLoss({ kindsThatHideIt, part }: Loss, plan: Plan, facts: Facts): boolean {
   if (listStepsThatMayRun(plan, facts).some(({ kind }) => kindsThatHideIt.includes(kind))) return true
@@ -120,8 +122,8 @@ function findLostSwarmToRestore(
   excludedHosts: readonly HostName[],
 ): Loss | undefined {
   const managers = listClusterManagers(topology).filter(host => !excludedHosts.includes(host))
-  // One of the playbook's managers may currently be a worker in a swarm whose managers still run elsewhere.
-  // So for a host that has a node id, check that all the managers it knows are gone too.
+  // Check that the swarm is really gone. A host that the playbook lists as a manager may currently be a worker, and the managers
+  // of that worker may still be running elsewhere.
   const isGone = managers.every(host =>
     getSwarmField(facts, host, 'nodeId')
       ? isOrphanedNode(topology, facts, host)
@@ -233,8 +235,8 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
   const registry = findPossiblyWipedRegistry(topology, facts)
   const storage = registry && classifyStorage(topology, registry, facts)
   if (storage === undefined) return undefined
-  // If new registry hosts replace dead hosts and keep the same storage, they check that storage for the old hosts' marker files,
-  // and need no backup. So offer a restore only if the storage differs from the backed-up storage.
+  // New registry hosts need no backup if they take over the storage of the dead hosts.
+  // So offer a restore only if the storage has changed since the backup.
   const needsOtherStorage = storage === 'unseen' && areOldMembersDown(topology, facts)
   return {
     recipe: 'registry-total-loss',
@@ -262,7 +264,7 @@ function classifyStorage(
   registry: RegistrySpec,
   facts: Facts,
 ): 'empty' | 'partial' | 'unseen' | undefined {
-  // The playbook's export counts as mounted even with different options. A different export does not count.
+  // Different mount options do not matter, as long as the host has mounted the playbook's export.
   const isMounted = (host: HostName): boolean => {
     const mount = planNfsMount(topology, host)
     if (!mount || findOutdatedNfsExport(topology, facts, host) === mount.source) return true
@@ -275,7 +277,7 @@ function classifyStorage(
   if (folders.some(({ images }) => images === 'begun')) return 'partial'
   if (folders.some(({ images }) => images)) return undefined
 
-  // The storage has no images from users. If it still has runbook's test images, it was not wiped: nobody has pushed to it yet.
+  // The storage has no images from users. If runbook's test images are still there, the storage is just unused and was not wiped.
   const hasTestImages = (host: HostName): boolean => {
     const query = anyStoredImagesQuery(topology, host)
     return query !== undefined && lookUpAnswer(query, facts) === 'some'
@@ -295,7 +297,7 @@ function classifyStorage(
   // If the registry hosts cannot reach the storage, report no loss: the images may be intact.
   if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
-  // An interrupted run may have left marker files in a storage that has no images.
+  // Check for images before checking the marker files. An interrupted run may have written marker files into a wiped storage.
   const remains = imagesLeftInNfsExportQuery(topology)
   if (remains && lookUpAnswer(remains, facts)?.isEmpty) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.

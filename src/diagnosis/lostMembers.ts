@@ -20,7 +20,7 @@ export function assessDtr({ topology, facts }: RecoveryContext) {
   return membership && { membership, diagnosis: diagnoseDtrHealth(membership) }
 }
 
-/** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
+/** Lists the unhealthy DTR replicas that the playbook does not mention at all, not even under `absent`. */
 export function listUnhealthyUnlistedReplicas(context: RecoveryContext): readonly ObservedMember[] {
   const { topology } = context
   const isWanted = ({ id }: ObservedMember) => topology.dtr?.replicas.some(replica => replica.id === id)

@@ -17,27 +17,24 @@ export interface ShareFault {
   readonly host: HostName
   readonly folder: string
   /**
-   * - unmounted: the share is not mounted on the host.
-   * - mountedLate: the host has mounted it, but the member's container still sees the local folder under the mount point.
-   * - hidesFiles: both see the share, and the mount hides files that the member wrote locally.
+   * - unmounted: the host has not mounted the shared storage.
+   * - mountedLate: the host has mounted the storage, but the registry's container still sees the local folder.
+   * - hidesFiles: the mount works, but it hides files that the registry wrote to the local folder earlier.
    */
   readonly is: 'unmounted' | 'mountedLate' | 'hidesFiles'
-  /** True if the member passes its health check, and so serves from the local folder. */
+  /** True if the registry on this host is serving clients from the local folder. */
   readonly servesLocalFolder: boolean
-  /** True if the share is not mounted, and runbook does not know how to mount it. */
+  /** True if the user must mount the shared storage by hand, because runbook does not know how to mount it. */
   readonly needsPerson: boolean
   /** True if the member is known to have written to the host's disk. */
   readonly hasLocalFiles: boolean
-  /**
-   * Each host leaves a marker file in the shared storage.
-   * A folder is the shared storage if it has the marker files of these hosts.
-   */
+  /** Hosts that have left a marker file in the shared storage. We recognize the shared storage by these files. */
   readonly markers: readonly HostName[]
 }
 
 /**
  * Returns the folder at which the hosts mount the shared storage.
- * There is none for DTR on NFS: Docker mounts that export itself, and starts no container without it.
+ * Returns undefined for DTR on NFS, where Docker mounts the export itself and never starts a container without it.
  */
 export function findShareFolder({ storage, registry }: Topology): string | undefined {
   if (storage.kind === 'path') return storage.path.replace(/\/+$/, '')
@@ -65,8 +62,8 @@ export const listShareFaults = cacheByPair((topology: Topology, facts: Facts): r
     if (view) views.set(query.host, view)
   }
   return [...views].flatMap(([host, view]): ShareFault | [] => {
-    // Each host writes a marker file into the shared folder. Suppose that another host sees both its own marker and this host's,
-    // but this host cannot see the other host's marker. Then this host once had the shared folder mounted, and no longer has.
+    // Detect a lost mount from the marker files that each host writes into the shared folder.
+    // Another host can still see this host's file, but this host cannot see the other host's file.
     const [witness] =
       [...views].find(([other, { sees }]) => sees[host] && sees[other] && !view.sees[other]) ?? []
     const isUnmounted = witness !== undefined || (view.lacksMount && !view.sees[host])
@@ -103,9 +100,8 @@ export function passesHealthCheck({ dtr, registry }: Topology, facts: Facts, hos
 }
 
 /**
- * True if the missing mount matters, because the registry on this host would store images in the local folder instead. False if
- * the registry is not installed there yet. For an NFS export, also false unless the registry has already started without the
- * mount, since `runbook apply` will simply mount the export.
+ * True if the missing mount would make the registry on this host store images in a local folder. A missing NFS mount matters only
+ * once the registry has started without it. Until then, `runbook apply` simply mounts the export.
  */
 function wouldUseLocalFolder(topology: Topology, facts: Facts, host: HostName, view: ShareView): boolean {
   const { dtr, registry, storage } = topology
@@ -125,7 +121,7 @@ export function mayImagesBeOnLocalDisk(topology: Topology, facts: Facts): boolea
   return listShareFaults(topology, facts).length > 0
 }
 
-/** Completes a sentence that begins with the host's name. */
+/** Describes a problem with the mount, as a phrase that follows the host's name. */
 export function describeShareFault({ is, folder }: ShareFault): string {
   if (is === 'unmounted') return `has not mounted the shared storage at ${folder}`
   if (is === 'mountedLate') return `still uses its own disk instead of the shared storage at ${folder}`

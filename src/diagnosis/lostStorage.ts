@@ -27,7 +27,7 @@ import { listLostImagesNoteQueries } from '../products/inventory/lossNote.ts'
  */
 export const SWITCH_BEGUN = 'dtr-storage-switch'
 
-/** Returns the storage that the registry is configured with, if it fails and the playbook names a new one. */
+/** Returns the location of the registry's failed storage, if the user has replaced that storage in the playbook. */
 export function findLostStorage(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)
   if (dtrTopology) return findLostStorageOfDtr(dtrTopology, facts)
@@ -55,7 +55,7 @@ export function listLostStorageQueries(topology: Topology, facts: Facts): readon
     : comparisons
 }
 
-/** True if the playbook switches the open-source registry to a new storage, and this host can no longer read the old storage. */
+/** True if this host can no longer read the registry's old storage, which the user has replaced in the playbook. */
 export function hasLostOldStorage(
   topology: Topology,
   registry: RegistrySpec,
@@ -66,8 +66,8 @@ export function hasLostOldStorage(
   const comparison = target && lookUpAnswer(comparisonQuery(target, host), facts)
   if (comparison && comparison.unreadable === undefined) return false
   if (lookUpAnswer(registryMemberQuery(registry, host), facts)?.code === STORAGE_CHECK_FAILS) return true
-  // If the old mount hangs, the registry's health check never returns, so we rely on the query that compares the two storages.
-  // That query also fails if the new storage is unreadable, so blame the old storage only if the new storage can be read.
+  // A hanging mount also hangs the registry's health check, so use the failed comparison of the two storages as evidence.
+  // The new storage must be readable, because it could have made the comparison fail too.
   return !!comparison && findHostsWithStorageMarker(topology, facts) !== undefined
 }
 
@@ -78,7 +78,7 @@ function findLostStorageOfDtr(dtrTopology: DtrTopology, facts: Facts): string | 
   const { storage, empty } = findDtrSettings(dtrTopology, facts) ?? {}
   if (!storage) return undefined
   if (hasSwitchBegun(dtrTopology, facts)) return 'from before the unfinished switch'
-  // If DTR is empty, `apply` simply switches it from its object store to the new storage.
+  // An empty DTR on an object store has nothing to lose, so `runbook apply` can simply switch it to the new storage.
   const hasNothingToLose = empty && !['nfs', 'path'].includes(storage.kind)
   if (hasNothingToLose || isSameStorageLocation(topology.storage, storage)) return undefined
   const isAnyHealthy = dtr.replicas.some(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.healthy)
@@ -106,7 +106,7 @@ function hasSwitchBegun(dtrTopology: DtrTopology, facts: Facts): boolean {
   return listSwitchBegunChecks(dtrTopology, facts).some(check => checkHolds(check, facts))
 }
 
-/** Returns the error that refuses every plan except the switch to the new storage. */
+/** Builds the error for a failed storage. The error blocks all plans except the switch to the new storage. */
 export function reportLostStorage({ dtr, storage, backup }: Topology, lostStorage: string): Finding {
   const code = dtr ? 'RB0858' : 'RB1057'
   const message = `the registry's storage ${lostStorage} is failing, and the playbook now names ${nameStorage(storage)}`

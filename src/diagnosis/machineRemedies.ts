@@ -119,8 +119,8 @@ export const takeInSuccessors: Remedy = {
 }
 
 /**
- * The user has deleted a host from the playbook and added a replacement, but the old host still works. A repair cannot include a
- * host that is not in the playbook, and so would replace a working machine. Tell the user to fix the playbook instead.
+ * Asks the user to fix the playbook when it replaces a host that still works.
+ * A repair uses only the playbook's hosts, so it would needlessly replace the working machine.
  */
 export const keepWorkingMembers: Remedy = {
   when: d => listSuccessions(d, true).hosts.length > 0,

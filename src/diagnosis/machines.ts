@@ -15,14 +15,13 @@ export interface FormerMachine extends Machine {
    */
   readonly successors?: readonly Machine[]
   /**
-   * True once `runbook repair` has stopped the services on this machine.
-   * If they run again later, a person must have started them.
+   * True once `runbook repair` has stopped this machine's services. If they are running later, someone has started them by hand.
    */
   readonly isStopped?: boolean
 }
 
 export const NODE_ROLES: readonly string[] = ['manager', 'worker', 'dtr']
-/** How long `status` checks whether a lost machine has returned. Each check of a dead address takes a few seconds. */
+/** How long `runbook status` keeps checking whether a lost machine is back. The limit exists because each check takes seconds. */
 const WATCH_MS = 30 * 86_400_000
 
 /**

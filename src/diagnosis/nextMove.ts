@@ -23,10 +23,7 @@ export interface MemberCondition {
   readonly isMinor?: boolean
   /** Extra information to display, such as 'wanted 3.2.6'. Unlike `reason`, it does not mean that the member has a problem. */
   readonly remark?: string | undefined
-  /**
-   * True if a query about this member got no answer.
-   * If undefined, it is assumed to be true for a member that has the state 'silent' or 'unknown' and no `reason`.
-   */
+  /** True if a query about this member got no answer. Defaults to true for a 'silent' or 'unknown' member without a `reason`. */
   readonly isUnchecked?: boolean
   /** True if the member's health endpoint reports success. Undefined if it has no such endpoint, or could not be queried. */
   readonly isServing?: boolean | undefined
@@ -35,10 +32,7 @@ export interface MemberCondition {
 }
 
 export interface GroupMember extends MemberCondition {
-  /**
-   * The host's name in the playbook. If the playbook does not have the host, this is the name that the cluster itself reports, or
-   * the name that runbook stored earlier.
-   */
+  /** The host's name. For a host that is not in the playbook, the name comes from the cluster or from an earlier run. */
   readonly host: HostName
   /** The member's own id, if it has one, as a DTR replica does. */
   readonly id?: string | undefined
@@ -86,9 +80,7 @@ export function listWanted(
   return members.filter(member => member.isWanted && isIn(...states)(member)).map(({ host }) => host)
 }
 
-/**
- * True if the given host is up and none of the playbook's hosts in this group is serving, so that clients depend on this host.
- */
+/** True if clients depend on this host, because none of the playbook's hosts can serve them. */
 export function servesAlone(group: Group, host: HostName): boolean {
   const isServing = group.members.some(member => member.host === host && member.state === 'up')
   return isServing && listWanted(group, 'up', 'outdated').length === 0
@@ -96,7 +88,7 @@ export function servesAlone(group: Group, host: HostName): boolean {
 
 /**
  * True if starting the stopped members can restore a majority.
- * Dead members count in the total, since a group without a quorum cannot remove them.
+ * Dead members still count towards the group's size, because they cannot be removed without a quorum.
  */
 export function hasMajorityOnceStarted(group: Pick<Group, 'members'>): boolean {
   const listed = listListed(group)
@@ -115,7 +107,7 @@ export function nextMove(group: Group): Move {
     if (listed.some(isIn('stopped')) && hasMajorityOnceStarted(group)) return 'start'
     if (quorum === 'unknown') return 'ask'
     if (members.some(isIn('up', 'faulty', 'stopped', 'outdated'))) return 'rebuild'
-    // If the group's member list is lost as well, we do not know who the members were, so any unreachable host may have the data.
+    // Without a member list, any unreachable host may have been a member, and so may have the data.
     const mayHaveData = listed.length > 0 ? listed : wanted
     if (mayHaveData.some(isIn('silent')) || wanted.every(isIn('silent'))) return 'wait'
     if (listed.some(isIn('unknown'))) return 'ask'

@@ -1,4 +1,4 @@
-/** The swarm's managers and workers as groups. */
+/** Reads the state of the swarm's managers and workers. */
 
 import type { RecoveryContext } from './recoveryContext.ts'
 import type { Group, GroupMember, MemberCondition, MemberState } from './nextMove.ts'
@@ -35,8 +35,8 @@ export function readManagers(context: RecoveryContext): Group {
   const members = [...new Set([...wanted, ...listed])].map((host): GroupMember => {
     const isListed = listed.includes(host)
     const hasNoVote = nodes.length === 0 && isListed && lacksManagerState(topology, facts, host)
-    // A stopped manager that is no longer in the playbook must not be started until some running node confirms that it is still a
-    // manager. Until then, treat the host as unreachable.
+    // Do not start a stopped manager that is no longer in the playbook, because the swarm may have removed it.
+    // Treat the host as unreachable until a running node can tell us who the managers are.
     const staysOff =
       voters.length === 0 && !topology.docker.hosts.includes(host) && isEngineStopped(facts, host)
     const state = hasNoVote ? 'empty' : staysOff ? 'silent' : readNodeState(context, host, removed)
@@ -155,11 +155,11 @@ function describeNode({ topology, facts }: RecoveryContext, host: HostName): Mem
   if (blocking) return { reason: describeClosedNode(blocking) }
   const seen = availability === 'active' ? 'ready' : `ready, ${availability}`
   const isAsWanted = availability === (topology.swarm?.nodes?.[host]?.availability ?? 'active')
-  // If the leader lists the node as ready, it counts as checked even if it has not answered itself.
+  // The leader's report that the node is ready is enough. The node does not have to answer itself.
   return isAsWanted ? { remark: seen, isUnchecked: false } : { reason: seen, isMinor: true }
 }
 
-/** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */
+/** Lists this swarm's managers that are locked by Docker's autolock. Hosts that may belong to another swarm are skipped. */
 export function listLockedManagers({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   return diagnoseSwarm(topology, facts).locked.filter(host => !lost.includes(host))
 }

@@ -49,7 +49,7 @@ export function findNodesToRemove(topology: Topology, facts: Facts): readonly No
   return removals.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
 }
 
-/** Lists the names of the nodes that are down, and that only `--prune` would remove. */
+/** Lists the dead nodes that stay in the swarm unless the user passes `--prune`. */
 export function listDeadUnlistedNodes(topology: Topology, facts: Facts): readonly string[] {
   return findNodesToRemove({ ...topology, prune: true }, facts)
     .filter(({ why, alive, name }) => why === 'unwanted' && !alive && !isMarkedAbsent(topology, name))

@@ -17,7 +17,7 @@ export function lacksManagerState(topology: Topology, facts: Facts, host: HostNa
   return isInNoSwarm || isRunningWorker || isStoppedWorker
 }
 
-/** A manager that is still starting also reports 'pending', but unlike a worker it lists itself among the managers. */
+/** True if a pending node is a worker. A starting manager is pending too, but it appears in its own list of managers. */
 function isWorkerByItsOwnManagerList(topology: Topology, facts: Facts, host: HostName): boolean {
   if (diagnoseHost(facts, host).runsAsManager) return false
   const knownManagers = listKnownManagers(topology, facts, host)
@@ -25,8 +25,8 @@ function isWorkerByItsOwnManagerList(topology: Topology, facts: Facts, host: Hos
 }
 
 /**
- * True if the host still considers itself a swarm node, but all the managers that it knows are gone.
- * A manager is gone if it has lost its swarm state, or if it was replaced and this host can no longer connect to it.
+ * True if the host still considers itself a swarm node, but all of its managers are gone.
+ * A manager is gone if it was wiped, or if it was replaced and no longer accepts connections.
  */
 export function isOrphanedNode(topology: Topology, facts: Facts, host: HostName): boolean {
   const isGone = (peer: string): boolean => {
@@ -39,8 +39,8 @@ export function isOrphanedNode(topology: Topology, facts: Facts, host: HostName)
 }
 
 /**
- * When none of the playbook's managers has any swarm state, the surviving nodes may still know managers outside the playbook.
- * Lists the queries that test whether each node can connect to those outside managers.
+ * Lists the queries that test whether the nodes can still reach a manager that is not in the playbook.
+ * We need to know this only when all of the playbook's managers are wiped.
  */
 export function listOrphanQueries(topology: Topology, facts: Facts) {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
@@ -53,7 +53,7 @@ export function listOrphanQueries(topology: Topology, facts: Facts) {
   })
 }
 
-/** Returns the managers that a running node knows, by their names in the playbook. */
+/** Returns a running node's own list of managers, with the addresses translated to the playbook's host names. */
 export function listKnownManagers(topology: Topology, facts: Facts, host: HostName): readonly HostName[] {
   return diagnoseHost(facts, host).peers.map(peer => namePeer(topology, facts, peer))
 }

@@ -11,10 +11,9 @@ import { findSurvivingManagers } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 /**
- * Handles the case where the only running managers are managers that the swarm removed at some point, and so have outdated state.
- * Returns undefined in any other case. The result has these fields:
+ * Detects that all running managers are outdated, because the swarm removed them at some point. The result has these fields:
  * - `running`: the outdated managers.
- * - `successors`: the managers that stayed in the swarm when the outdated managers were removed.
+ * - `successors`: the managers that stayed in the swarm.
  * - `remaining`: the successors that may still have the newer state.
  */
 export function findSuccessorsOfOutdatedManagers(topology: Topology, facts: Facts) {
@@ -46,7 +45,7 @@ function mayHaveManagerState(topology: Topology, facts: Facts, host: HostName): 
   return !lacksManagerState(topology, facts, host)
 }
 
-/** Returns the playbook's managers that do not vote in the swarm, but may still have an older state of it. */
+/** Lists the managers that the swarm has removed, and that may still have an outdated copy of the swarm's state. */
 export function listRemovedManagersWithOldState(topology: Topology, facts: Facts): readonly HostName[] {
   const { voters, nodes } = diagnoseSwarm(topology, facts)
   if (nodes.length === 0) return []
@@ -56,7 +55,10 @@ export function listRemovedManagersWithOldState(topology: Topology, facts: Facts
   return removedManagers.filter(host => mayHaveManagerState(topology, facts, host))
 }
 
-/** Returns the surviving managers if the swarm had dropped all of them before the backup was made. Empty otherwise. */
+/**
+ * Lists the surviving managers if their state is older than the backup.
+ * This happens if the swarm removed all of them before the backup was made.
+ */
 export function findManagersOlderThanBackup(
   topology: Topology,
   facts: Facts,

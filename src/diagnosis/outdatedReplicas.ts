@@ -10,9 +10,8 @@ import { readDtrMembership } from './dtrMembers.ts'
 const TIMESTAMP_IN_BACKUP_NAME = /^(....)(..)(..T..)(..)(..Z)-.*/
 
 /**
- * When DTR's database is down, lists the replicas that still exist, so that the caller can compare their age with a backup.
- * Returns an empty list if a backup cannot safely replace the replicas: either some host may have another replica that we cannot
- * see, or the replicas store the images on their own disks.
+ * Lists the DTR replicas that a restore could replace while DTR's database is down. The list is empty if a restore could lose
+ * data. That risk exists if we may have overlooked a replica, or if the replicas store the images on their own disks.
  */
 export function listDownReplicasReplaceableByBackup(
   topology: Topology,
@@ -35,9 +34,8 @@ export function listReplicaAgeQueries(replicas: readonly ReplicaSpec[]): readonl
 }
 
 /**
- * Returns DTR's surviving replicas if the last write on each of them is older than the backup, and an empty list otherwise.
- * This happens if a replica was removed from DTR while its host was off.
- * Rebuilding DTR from such a replica with `emergency-repair` would lose more data than restoring the backup.
+ * Lists DTR's surviving replicas if all of them have older data than the backup. Restoring the backup then loses less data than
+ * `emergency-repair`. A replica can be this old if DTR removed it while its host was off.
  */
 export function findReplicasOlderThanBackup(
   topology: Topology,

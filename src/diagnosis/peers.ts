@@ -24,8 +24,8 @@ function listSwarmMembers(facts: Facts): readonly Member[] {
 }
 
 /**
- * Returns the nodes that have dropped `manager` from their list of managers.
- * If two managers are missing from each other's lists, they may simply belong to different swarms, so that does not count.
+ * Lists the nodes that have seen `manager` being removed from the swarm.
+ * Two managers that do not list each other prove nothing, because they may belong to different swarms.
  */
 function listNodesThatSawRemovalOf(manager: Swarm, nodes: readonly Member[]): readonly Member[] {
   if (!considersItselfManager(manager)) return []
@@ -50,9 +50,8 @@ function listUnreachableManagers(facts: Facts, host: HostName) {
 }
 
 /**
- * If this manager was removed from the swarm, returns the ADDRESS:PORT of the managers that stayed.
- * Otherwise returns an empty list.
- * A manager counts as removed if some node no longer lists it, and all the nodes that still list it are removed managers too.
+ * For a manager that was removed from the swarm, returns the ADDRESS:PORT of the managers that stayed.
+ * We detect the removal from the other nodes' lists of managers. The list is empty for a manager that was not removed.
  */
 export function listManagersThatWentOnWithout(facts: Facts, host: HostName): readonly string[] {
   const node = lookUpAnswer(swarmQuery(host), facts)
@@ -66,9 +65,9 @@ export function listManagersThatWentOnWithout(facts: Facts, host: HostName): rea
 }
 
 /**
- * If this manager was removed from the swarm, returns the managers that stayed, which have newer state than it does.
- * Returns an empty list if all these managers have since been wiped.
- * The removed managers then have the newest state that is left, and count as the real swarm again once they have a leader.
+ * For a manager that was removed from the swarm, returns the managers that have newer state.
+ * The list is empty if all those managers have been wiped since.
+ * The removed managers then have the newest state that is left, so they count as the real swarm again once they have a leader.
  */
 export function listManagersWithNewerState(facts: Facts, host: HostName): readonly string[] {
   const successors = listManagersThatWentOnWithout(facts, host)
@@ -83,7 +82,9 @@ function areAllKnownToBeWiped(addresses: readonly string[], facts: Facts, observ
   return peersThatLeftObserver?.every(node => isWiped(node.hostname)) === true
 }
 
-/** True if the host is a worker that will reconnect to this manager. A pending node may have been removed, and does not count. */
+/**
+ * True if the host is a worker that will reconnect to this manager. Pending nodes do not count, as they may have been removed.
+ */
 export function isWorkerOf(facts: Facts, host: HostName, manager: HostName): boolean {
   const [node, other] = [host, manager].map(name => lookUpAnswer(swarmQuery(name), facts))
   return node?.worker === true && listsAsManager(node, other?.nodeAddr)

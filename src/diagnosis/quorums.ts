@@ -31,10 +31,10 @@ import { diagnoseSwarm } from './swarm.ts'
 type VoterChecks = Omit<Voter, 'name'>
 
 /**
- * Describes the voters of a quorum that has one member on each swarm manager, such as Raft or UCP's etcd.
+ * Lists the voters of a quorum that has one member on each swarm manager, such as Raft or UCP's etcd.
  * @param askHost builds the checks that ask a manager whether it is a member, and whether it is up
- * @param askSurvivor builds the check for a lost manager, which cannot be asked. The check asks the surviving manager whether it
- *   works again. Until it does, the lost manager still counts as a voter.
+ * @param askSurvivor builds the check that stands in for a lost manager. A lost manager counts as a voter until the surviving
+ *   manager works again.
  */
 function buildManagerQuorum(
   name: string,
@@ -54,16 +54,16 @@ function buildManagerQuorum(
         ? state.role === 'worker'
         : state.engine !== 'stopped' && !['unknown', 'halted', 'givenUp'].includes(state.is)
     if (nodes.length === 0 || isListed || canReportOwnRole) return [{ name: host, ...askHost(host) }]
-    // The swarm does not list this host as a manager, so the host has no vote, whatever is running on it.
-    // If the host is unreachable too, no step of the plan can make it a manager, so leave it out.
+    // This host has no vote, because the swarm does not list it as a manager.
+    // Leave the host out if it is unreachable, because the plan cannot promote it then.
     if (state.engine === 'unknown') return []
     const askSwarm = (is: Json) => buildNodeByNameCheck(pickPrimaryManager(spec, facts), host, is)
     return [
       { name: host, member: askSwarm({ role: 'manager' }), up: askSwarm({ reachability: 'reachable' }) },
     ]
   })
-  // Managers that were declared lost or reinstalled still count towards the size of the quorum. Without a leader, we cannot find
-  // them in the swarm's node list, so we take them from the list of managers that a running node knows.
+  // Lost and reinstalled managers still count towards the size of the quorum.
+  // `docker node ls` does not work without a leader, so we find these managers in a running node's own list of managers.
   const survivor = quorum === 'lost' ? chooseSurvivingManager({ topology, facts, lost: [] }) : undefined
   const gone = voters.flatMap((host): readonly Voter[] =>
     survivor !== undefined && (!topology.hosts[host] || lacksManagerState(topology, facts, host))
@@ -142,8 +142,8 @@ export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum
     if (state === 'half') return memberCheck(replica.id, { ...HEALTHY_MEMBER, copies: true })
     // A DTR replica without storage fails its health check, but its database still counts towards the quorum.
     if (replicasWithoutStorage.includes(replica)) return memberCheck(replica.id, { present: true })
-    // A ping needs the replica's web server, but the replica's database can vote even while the web server is stopped.
-    // That must be the case if DTR accepts writes although only a minority of its replicas is healthy.
+    // A replica whose web server is stopped fails the ping, but its database may still vote.
+    // We know that it votes if DTR accepts writes while most replicas are unhealthy.
     const isConnected = {
       ...dtrClusterQuery(dtrTopology, viaReplica),
       is: { members: { [replica.id]: { present: true } } },
@@ -162,8 +162,7 @@ export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum
     replica => reportingReplica && !findMember(replica) && unreadableHosts.includes(replica.host),
   )
   const outsiders = unseen.filter(({ host }) => diagnoseHost(facts, host).engine === 'unknown')
-  // Normally, a replica counts as a member if its host has its containers.
-  // Ask DTR's database instead if the containers are gone, are leftovers of a removed replica, or cannot be listed.
+  // A replica normally counts as a member if its containers exist. When the containers are no reliable sign, ask DTR's database.
   const asksDatabase = (replica: ReplicaSpec): boolean =>
     unseen.includes(replica) ||
     findMember(replica)?.state === 'ghost' ||

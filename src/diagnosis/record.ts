@@ -66,16 +66,15 @@ export interface ClusterRecord {
   /** The machines that the user has declared lost and replaced with new hosts, oldest first. */
   readonly former?: readonly FormerMachine[]
   /**
-   * Set in memory if the file on a host still contains keys that we no longer store. This field is never written to disk.
-   * It makes the host's copy compare as different from the other copies, so that the next run rewrites the file.
+   * Makes the next run rewrite a host's file that still contains obsolete keys.
+   * The flag works by making that copy differ from the other hosts' copies. It is never written to disk.
    */
   readonly hadObsoleteSettings?: true
 }
 
 /**
- * The result of reading the stored cluster description from one host: the description itself, null if the file is missing, or the
- * reason why the file is unusable. A 'wiped' host is ignored when we count how many hosts agree on the description. A worker that
- * is about to be promoted to manager also counts as 'wiped'.
+ * One host's copy of the stored cluster description. Null means that the file is missing, and a string says why it is unusable.
+ * A 'wiped' host has no vote when the copies are compared. A worker that is about to become a manager counts as 'wiped' too.
  */
 type RecordCopy = ClusterRecord | null | 'wiped' | 'damaged' | 'from a later version'
 
@@ -154,8 +153,8 @@ const pickPlaybookVersions = ({ applied, begun }: ClusterRecord) => ({
 
 /**
  * Returns the newest cluster description on which at least two hosts agree, so that no single host can dictate what a repair
- * does. One host is enough if all other hosts are unreachable or wiped. A host that was dropped from the cluster cannot know that
- * it was dropped, so it is not counted when we look for agreement on the `givenUp` list.
+ * does. One host is enough if all other hosts are unreachable or wiped.
+ * Removed hosts have no vote on the list of removed hosts (`givenUp`), because they cannot know about their own removal.
  */
 export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefined {
   const holders = [...copies.keys()].filter(host => isUsableCopy(copies.get(host)))
@@ -191,8 +190,8 @@ const findRecordOnManagers = cacheByPair((topology: Topology, facts: Facts) =>
 )
 
 /**
- * Returns the cluster description that runbook stored on the hosts. Uses `record` if the caller has already read it, and
- * otherwise the managers' copies in the query results. Returns undefined if those copies were not queried.
+ * Returns the cluster description that runbook stored on the managers. Undefined if the managers were not queried for it.
+ * @param record the description, if the caller has already read it
  */
 export function findRecord({
   topology,
@@ -225,8 +224,8 @@ export function isGivenUpListUnconfirmed(copies: RecordCopies, agreedRecord: Clu
 }
 
 /**
- * Handles the case where just one host still has the stored cluster description, although other hosts are reachable.
- * A single copy is normally not trusted then. Returns true if that copy matches the playbook's settings.
+ * True if just one host has the stored cluster description, and that copy matches the playbook.
+ * A single copy is normally not trusted, but here the playbook confirms it.
  */
 export function doesSoleCopyMatchPlaybook(copies: RecordCopies, sections: ClusterSections): boolean {
   const { applied, begun } = findAgreedRecord(copies) ?? {}
@@ -237,10 +236,7 @@ export function doesSoleCopyMatchPlaybook(copies: RecordCopies, sections: Cluste
   return isRecorded(soleCopy, sections)
 }
 
-/**
- * Lists the hosts whose copy of the stored cluster description conflicts with the version that the other hosts agree on.
- * If there is no agreement, lists all hosts with conflicting copies. A copy that is merely older is not a conflict.
- */
+/** Lists the hosts that disagree with the other hosts about the stored cluster description. A copy that is just older is fine. */
 export function listDissentingHosts(copies: RecordCopies): readonly HostName[] {
   const agreed = findAgreedRecord(copies) ?? { revision: 0 }
   const summarize = (record: ClusterRecord): string =>
@@ -267,7 +263,7 @@ function getNextRevision(record: ClusterRecord | undefined, nowMs: number): numb
   return Math.min(Math.max(Math.floor(nowMs), (record?.revision ?? 0) + 1), MAX_REVISION)
 }
 
-/** True if the hosts have stored exactly these settings as the last applied settings, and no later run is half finished. */
+/** True if these settings are the last applied settings, and no later run has started to change them. */
 export function isRecorded(record: ClusterRecord | undefined, sections: ClusterSections): boolean {
   return !!record?.applied && !record.begun && listEditedKeys(record.applied.sections, sections).length === 0
 }
@@ -276,10 +272,7 @@ export function hasSameCommitAndStacks(a: Pick<PlaybookVersion, 'commit' | 'stac
   return a.commit?.id === b.commit?.id && a.stacks?.join() === b.stacks?.join()
 }
 
-/**
- * True if the machine list that the hosts store is up to date: it equals `machines`, and no replacement for a lost
- * machine still has to be added to it.
- */
+/** True if the list of machines that the hosts store needs no update. */
 export function areMachinesRecorded(
   record: ClusterRecord | undefined,
   machines: readonly Machine[] = [],
@@ -290,7 +283,7 @@ export function areMachinesRecorded(
 
 /**
  * Returns the cluster description to store on the hosts when a run starts.
- * If the hosts have no description yet, only a `runbook apply` of the whole playbook creates one.
+ * Only a full `runbook apply` can create the first description.
  */
 export function withRunBegun(record: ClusterRecord | undefined, target: PlaybookVersion, nowMs: number) {
   const appliesWholePlaybook = target.isWhole
@@ -350,7 +343,7 @@ function findStacksSparedByPrune({ steps }: Plan): unknown {
   return getProperty(noOtherStacksCheck?.args, 'listed')
 }
 
-/** Lists the excluded hosts that a plan removes from the swarm or from DTR. */
+/** Lists the lost hosts that a plan removes from the swarm or from DTR without contacting them. */
 export function listHostsGivenUpBy({ steps, without }: Plan, { roles }: Topology): readonly HostName[] {
   const droppedRoles = steps.flatMap(step => getEffects(step).givesUp ?? [])
   return (without?.hosts ?? []).filter(host => droppedRoles.some(role => roles[role]?.includes(host)))

@@ -5,12 +5,11 @@
 import type { ExternalBalancer, ManagedBalancer, Playbook } from '../playbook/generated/schema.gen.ts'
 
 /**
- * Says whether a playbook key is stored on the hosts, and which value a repair uses if the user has edited the key since:
- * - 'follow': the repair uses the stored value. Never use this for a command, a login, or an address that a secret is sent to.
- * - A regular expression: the repair uses the stored value, but only if it differs from the playbook's value in nothing but the
- *   matched part, such as a version number.
- * - 'compare': the repair uses the playbook's value. The key is stored only so that we can tell the user that it was edited.
- * - 'omit': the key is not stored, because it may contain a password or is not a setting of the cluster.
+ * Says whether a playbook key is stored on the hosts, and which value a repair uses after the user has edited the key:
+ * - 'follow': the stored value. Never use this for a command, a login, or an address that a secret is sent to.
+ * - A regular expression: the stored value, if the edit changed only the matched part, such as a version number.
+ * - 'compare': the playbook's value. The key is stored just so that we can tell the user about the edit.
+ * - 'omit': the playbook's value. The key is not stored, because it may contain a password or is not a cluster setting.
  */
 export type RecordRule = 'follow' | RegExp | 'compare' | 'omit' | RecordRules
 export type RecordRules = { readonly [key: string]: RecordRule }
@@ -19,7 +18,7 @@ type RulesFor<Section> = { readonly [Key in keyof Required<Section>]: RecordRule
 type SectionRules<Name extends keyof Playbook> = RulesFor<NonNullable<Playbook[Name]>>
 
 const VERSION = /^[\d.]+(m\d+)?(-(ee|ce|rc|beta|tp)[\d.-]*)?$/
-/** The end of 'docker-ee=5:19.03.5~3-0~ubuntu-bionic' or 'docker-ee-19.03.5-3.el7'. */
+/** Matches the version in a package name, such as 'docker-ee=5:19.03.5~3-0~ubuntu-bionic' or 'docker-ee-19.03.5-3.el7'. */
 const PACKAGE_VERSION = /(=|-(?=\d+[.:]))\d[a-z\d.:~+_-]*$/
 const IMAGE_VERSION = /(:\d[\d.]*)?(@sha256:[0-9a-f]{64})?$/
 const URL_PORT = /(:\d+)?\/?$/
@@ -92,8 +91,8 @@ export const RECORD_RULES = {
   loadBalancer: {
     kind: 'follow',
     hosts: 'follow',
-    // runbook's test client sends its login to this address. So the value stored on the hosts is trusted only if a load balancer
-    // really has that address. See `listDoubtsThatOldVirtualIpIsInUse`.
+    // runbook's test client sends its login to this address, so a forged value could leak the password.
+    // `listDoubtsThatOldVirtualIpIsInUse` therefore checks that a load balancer really has the stored address.
     address: 'follow',
     ucp: FRONTEND,
     dtr: { ...FRONTEND, servedBy: 'compare' },

@@ -34,8 +34,8 @@ export function readRegistryMembers({
   const { registry } = topology
   if (!registry) return { members: [], quorum: 'none', withoutStorage: [] }
   const marked = findHostsWithStorageMarker(topology, facts)
-  // The marker files in the shared storage show which hosts are members, but a host that is not set up yet cannot read an NFS
-  // export. If no host could read the marker files, use the load balancers' backend lists instead.
+  // Find the registry's members from their marker files in the shared storage.
+  // New hosts cannot read an NFS export yet, so fall back to the load balancers' backend lists.
   const known = marked ?? listServersInBalancers(topology, facts, 'registry')
   const remaining = withoutLostHosts(topology, lost)
   const storageFailures = storageStatus(remaining, facts).filter(({ state }) => state === 'degraded')
@@ -53,8 +53,8 @@ export function readRegistryMembers({
       if (member.state === 'out') return 'faulty'
       return hasIncompatibleSettings(registry, member) ? 'outdated' : 'up'
     }
-    // The registry on this host may run with a different port or URL scheme than the playbook says. A repair never changes the
-    // port of a running registry. It may change the scheme to match the other hosts, but only on a host that is out of service.
+    // Find out whether this host's port or URL scheme has to wait for `runbook apply`. A repair never changes the port.
+    // It changes the scheme only on a host that is out of service.
     const { oldEndpoint } = member
     const awaitsEdit =
       oldEndpoint !== undefined && (member.state === 'serving' || oldEndpoint.port !== registry.port)
@@ -93,7 +93,7 @@ export function readRegistryMembers({
   }
 }
 
-/** A member that is only drained in a load balancer gets no reason here. The balancer's status rows report it. */
+/** Explains what is wrong with the registry on a host. A drained host is reported by the load balancer's status, not here. */
 function explainRegistryFault(
   spec: RegistrySpec,
   facts: Facts,
@@ -117,8 +117,8 @@ function explainRegistryFault(
 }
 
 /**
- * Returns queries for the marker files that registry hosts leave in the shared storage.
- * The files tell a host that has lost its registry (it has a marker) from a host that never had one.
+ * Lists the queries for the marker files that registry hosts leave in the shared storage.
+ * A marker file shows that a host once had a registry, even if the host has been wiped since.
  */
 export function listStorageMarkerQueries(topology: Topology) {
   const target = toDirectlyAccessibleStorage(topology.storage)
@@ -139,10 +139,7 @@ export function findHostsWithStorageMarker(
   return listings.length > 0 ? listings.flatMap(({ marks }) => Object.keys(objectOrEmpty(marks))) : undefined
 }
 
-/**
- * True if installing the registry on the playbook's hosts is a first installation rather than a repair.
- * Either the registry was never installed, or it runs only on old hosts that are no longer in the playbook.
- */
+/** True if the playbook's hosts have never had the registry. Installing it there is then not a repair. */
 export function isRegistryYetToBeInstalled(registry: Group): boolean {
   const listed = listListed(registry)
   const areAllEmpty = listed.every(({ isWanted, state }) => !isWanted || state === 'empty')

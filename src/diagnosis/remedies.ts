@@ -92,8 +92,8 @@ export const awaitHosts: Remedy = {
 }
 
 /**
- * The advice to show when a backup must be restored while a host is unreachable. The restore cannot be planned without that host,
- * so this replaces both the advice to restore and the usual advice to bring the host back.
+ * Tells the user to bring back an unreachable host, because a restore cannot be planned without that host.
+ * This is shown in place of the normal advice to restore.
  */
 export const awaitHostsForRestore = (backupName: string): Remedy => ({
   when: d => d.silent.length > 0 && d.loginHelp === undefined,
@@ -108,8 +108,8 @@ const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
 }
 
 /**
- * `runbook status` shows only the most urgent manual task.
- * If that task is not about the unreachable hosts, we append this sentence so that the user still hears about those hosts.
+ * Returns a reminder about the unreachable hosts, to append to other advice.
+ * We need it because `runbook status` shows only the most urgent manual task.
  */
 function mentionHostsToBringBack(d: Diagnosis): string {
   const hosts = listHostsToBringBack(d)
@@ -151,7 +151,7 @@ const remedies: readonly Remedy[] = [
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && !isVolumeGivenUp(d) },
 
-  // We cannot tell yet whether data was lost, so find the backups first. Other commands could cover up a loss by reinstalling.
+  // Find the backups first, because we cannot tell yet whether data was lost. Reinstalling could cover up a loss.
   { ...bringDataBack, when: d => d.data.is === 'unknown' },
   {
     ...startCluster,
@@ -165,8 +165,8 @@ const remedies: readonly Remedy[] = [
   { ...startCluster, when: d => keepWorkingMembers.when(d), repair: recover('power-cut') },
   keepWorkingMembers,
   ...remediesForLostShare,
-  // Start a stopped cluster first, because other failures can be diagnosed only once it runs. If a host is unreachable or a
-  // volume is lost, do nothing but start the cluster: a full repair would wait for that host's services, or be refused.
+  // Start a stopped cluster first, because other failures can be diagnosed only once it runs.
+  // A full repair can start it too, but only if all hosts are reachable and no volume is lost.
   {
     ...startCluster,
     when: d => startCluster.when(d) && d.silent.length === 0 && !d.isVolumeLost && !d.mayVolumeBeLost,
@@ -210,7 +210,7 @@ const remedies: readonly Remedy[] = [
   },
   { ...bringDataBack, when: isDtrGone },
 
-  // UCP does not need the registry's storage, but its clients need a balancer.
+  // Repair the load balancers even during a storage outage. UCP works without the storage, but its clients need a load balancer.
   {
     when: d =>
       d.isStorageAway &&
@@ -237,8 +237,8 @@ const remedies: readonly Remedy[] = [
     say: () =>
       "free space in the registry's storage: enlarge it, or delete images and run `runbook collect FILE`",
   },
-  // If all load balancers are down, clients cannot reach DTR, so reconfiguring DTR with another UCP address would not help them.
-  // We still advise that below if a manager or replica is dead too, because removing the dead member requires a DTR login.
+  // Bring a load balancer back first, because clients cannot reach DTR without one.
+  // The exception is a dead manager or replica: removing it needs a DTR login, so the next entry repairs the login first.
   { ...replaceMachine, when: d => isDtrCutOff(d) && !hasSilentVoter(d), isLast: 'always' },
   {
     when: d => d.dtr === 'no-login',
@@ -319,7 +319,7 @@ const remedies: readonly Remedy[] = [
     givesUp: true,
   },
 
-  // `runbook apply` can also repair the failures below, but not while the host is unreachable or the playbook is refused.
+  // The following recoveries are for when `runbook apply` cannot run, because a host is unreachable or the playbook is refused.
   {
     when: onMove('replicas', 'rejoin'),
     repair: recover('site-rejoin'),
@@ -364,7 +364,7 @@ const remedies: readonly Remedy[] = [
     "registry's member",
     d => canPoolBeMended(d, 'registry') && describeRegistry(d.groups.registry) === 'degraded',
   ),
-  // Setting the hosts up again cannot cover up the lost images, because the loss is recorded in a file on the hosts.
+  // It is safe to set the hosts up again. The loss of the images is recorded on the hosts, so it will still be reported.
   {
     when: d => needsPerson(d) && d.hasDrift,
     repair: converge,
@@ -393,7 +393,7 @@ const remedies: readonly Remedy[] = [
   },
   ...badBackupRemedies,
 
-  // Some differences, such as a changed setting on a healthy host, are off limits to a repair and need `runbook apply`.
+  // Some changes need `runbook apply`. For example, a repair must not change a setting on a healthy host.
   {
     when: d => isRepairable(d) && d.silent.length === 0 && !forClients.offerBackupOfDatabase.when(d),
     repair: apply,

@@ -9,8 +9,7 @@ export interface Remedy {
   /** The advice, as an imperative that begins in lower case. */
   say(d: Diagnosis): string
   /**
-   * An extra sentence on an alternative, or on what to avoid.
-   * `runbook status` prints it after the advice, but `runbook repair` leaves it out of its progress headings.
+   * An extra sentence that `runbook status` prints after the advice, such as an alternative. `runbook repair` does not print it.
    */
   readonly aside?: (d: Diagnosis) => string | undefined
   /** True if the user can run this command right away, without first finishing the manual task that is printed above it. */
@@ -19,15 +18,13 @@ export interface Remedy {
    * Returns the command that carries out the advice. Undefined if no command helps, so that the user must act by hand or wait.
    */
   readonly repair?: (d: Diagnosis) => Repair
-  /** The remedy declares the unreachable hosts lost, so it is advised only on the condition that they will not come back. */
+  /** True if the command declares the unreachable hosts lost. The user should run it only if those hosts will not come back. */
   readonly givesUp?: true
-  /**
-   * Lists further hosts that this repair removes from the cluster: members whose hosts were already deleted from the playbook.
-   */
+  /** Lists the hosts that this repair also removes from the cluster, because they were deleted from the playbook. */
   readonly alsoGivesUp?: (d: Diagnosis) => readonly string[]
   /**
-   * Suppresses all less urgent advice. With 'ifShownToUser', that happens only if this advice is really displayed, which requires
-   * that its command would not be refused and has something to do.
+   * Hides all less urgent advice. 'ifShownToUser' hides it only if this advice is really shown.
+   * Advice is not shown if its command would be refused or has nothing to do.
    */
   readonly isLast?: 'always' | 'ifShownToUser'
   /** The remedy is a guess, so it is shown after the help texts of any errors. */

@@ -1,6 +1,6 @@
 /**
- * Finds members whose machines were removed from the playbook but not from the cluster.
- * They cannot be queried, and may only be off.
+ * Finds cluster members whose machines were deleted from the playbook.
+ * We cannot query those machines, so we do not know whether they are dead or just switched off.
  */
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { getProperty } from '../os/text.ts'

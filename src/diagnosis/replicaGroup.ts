@@ -97,10 +97,7 @@ function readListedReplicas(
   ]
 }
 
-/**
- * Works out DTR's members from the hosts' state, for when DTR's database cannot list them.
- * A host does not count as a member if it is not in the swarm, or if its replica was removed during a recovery.
- */
+/** Infers DTR's members from the state of the hosts. Used when DTR's database cannot list its members. */
 function inferReplicas(context: RecoveryContext, { installed }: DtrMembership): readonly GroupMember[] {
   const { topology, facts, lost } = context
   const wanted = topology.dtr?.replicas.map(({ host }) => host) ?? []
@@ -137,7 +134,7 @@ function inferReplicas(context: RecoveryContext, { installed }: DtrMembership): 
   })
 }
 
-/** Adds what a replica's host reports to what DTR's database says about that replica. */
+/** Describes a replica's condition, using both its host's answers and DTR's database. */
 function describeReplica(
   { topology, facts }: RecoveryContext,
   { installed, leftovers, unreadableHosts }: DtrMembership,

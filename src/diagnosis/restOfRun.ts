@@ -25,8 +25,8 @@ export interface UnfinishedWork {
    */
   readonly begun: readonly Step[]
   /**
-   * True if replacing the run with a new plan is unsafe. The new plan would either skip a cleanup that is still due, or rerun an
-   * interrupted command that may be rerun only with the user's confirmation.
+   * True if the run must be resumed, because a new plan would be unsafe.
+   * A new plan could skip a pending cleanup, or repeat an interrupted command without the user's confirmation.
    */
   readonly canBeFinishedOnlyByResume: boolean
 }
@@ -40,8 +40,8 @@ export interface NewPlan {
 }
 
 /**
- * The commands that can be planned even on a half-changed cluster. Other commands, such as `runbook recover`, may refuse to plan
- * simply because their own interrupted run has left the cluster in an intermediate state.
+ * The commands that can be planned even on a half-changed cluster.
+ * Other commands, such as `runbook recover`, may be refused just because their own earlier run was interrupted.
  */
 const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 
@@ -54,15 +54,15 @@ const SHORT_COMMAND_SECONDS = 600
 const losesData = (step: Step): boolean => Boolean(getEffects(step).restores ?? getEffects(step).givesUp)
 
 /**
- * Returns the plan's first destructive step, which removes cluster members or restores a backup.
- * Returns undefined if that step has already finished, or if the run is a `runbook apply`.
+ * Returns the plan's first destructive step, if it has not finished yet. Always undefined for `runbook apply`.
+ * A step is destructive if it removes cluster members or restores a backup.
  */
 export function findNextLoss({ steps }: Plan, work: UnfinishedWork): Step | undefined {
   const first = steps.find(losesData)
   return work.verb !== 'apply' && first && work.steps.includes(first) ? first : undefined
 }
 
-/** Describes a destructive step that the run still has to do, although the cluster's current state no longer calls for it. */
+/** Reports a pending destructive step that is no longer needed, because the cluster has changed. */
 export function explainChangedTarget(
   plan: Plan,
   work: UnfinishedWork,
@@ -71,8 +71,8 @@ export function explainChangedTarget(
   const step = findNextLoss(plan, work)
   if (!step || !newPlan) return undefined
   const isStillPlanned = newPlan.refusal === undefined && newPlan.plan.steps.some(({ id }) => id === step.id)
-  // If the step has already started or taken effect, that by itself can explain why a new plan no longer has the step.
-  // This explanation does not hold if a host that the run treated as lost has come back.
+  // It is normal for a new plan to omit a step that has already started or taken effect.
+  // But if a lost host has come back, the cluster has really changed.
   const mayHaveActed = work.begun.includes(step) || isGoalMet(step, newPlan.facts)
   const isLostHostBack = plan.without?.hosts.some(host => !newPlan.plan.without?.hosts.includes(host))
   if (isStillPlanned || (mayHaveActed && !isLostHostBack)) return undefined
@@ -84,8 +84,8 @@ export function explainWhyRunShouldNotResume(
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,
 ): string | undefined {
-  // Do not resume after an application has lost data, even if a half-finished step might explain the loss.
-  // The old plan could start the service without its data, or back up the empty state as a good backup.
+  // Never resume after an application has lost data.
+  // The old plan could start the service without its data, or save the empty state as a good backup.
   const isPlannableHalfway = VERBS_PLANNABLE_FROM_ANY_STATE.includes(work.verb)
   const wouldNewRunNoticeDataLoss = isPlannableHalfway && hasApplicationLostData(diagnosis)
   if (wouldNewRunNoticeDataLoss)
@@ -108,7 +108,7 @@ function explainConflictWithNewPlan(work: UnfinishedWork, newPlan: NewPlan): str
   const isEngineStillStarting = halfDoneSteps.some(({ kind }) => kind === 'docker.start')
   const mayErrorBeTemporary = disruptiveSteps.length > 0 || isEngineStillStarting
   if (planningError !== undefined && !mayErrorBeTemporary) return planningError
-  // A new backup may choose other hosts or another name, which does not make the old plan wrong.
+  // Do not compare the plans of a backup. Each new plan may choose different hosts and a different backup name.
   const mayChooseOtherHostsEachTime = work.verb === 'backup'
   if (mayChooseOtherHostsEachTime) return undefined
   return explainHowStepsDiffer(work, listBuiltInStepsWithWork(newPlan), disruptiveSteps)
@@ -122,8 +122,8 @@ function explainHowStepsDiffer(work: UnfinishedWork, neededNow: Steps, halfDone:
 }
 
 /**
- * True if an interrupted step may still be affecting the cluster, and so may explain why a new plan differs.
- * That is the case if the service that the step took down may still be down, or if the step runs a long installer.
+ * True if an interrupted step may still be affecting the cluster, for example because its installer is still running.
+ * Such a step can explain why a new plan differs from the old plan.
  */
 function mayStillDisruptCluster(halfDoneStep: Step, facts: Facts): boolean {
   const mayHold = (check: Check): boolean => !contradictsExpectedJson(check.is, facts.get(factKey(check)))
@@ -138,9 +138,8 @@ function runsLongInstaller({ kind, during: outageChecks, lane: installerLock, ru
 }
 
 /**
- * A new plan may have a step (`due`) that the interrupted run lacks. Returns true if that step may be needed just because another
- * step was left half done. We assume so if both steps run on the same host. We also assume so if both steps change the same
- * product, such as DTR, and the half-done step affects the new step's host.
+ * True if a new plan's extra step (`due`) may just be finishing the work of an interrupted step.
+ * We guess this from the hosts that the two steps affect, and from the product that they change, such as DTR.
  */
 function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
   const getProduct = (step: Step) => step.kind.split('.')[0]
@@ -149,8 +148,8 @@ function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
 }
 
 /**
- * Lists the built-in steps of a new plan that would change something. User-defined steps are left out, because a later step may
- * undo an earlier step, which then looks unfinished. For user-defined steps, we rely on the run's log instead.
+ * Lists the built-in steps of a new plan that would change something. User-defined steps are judged by the run's log, because a
+ * finished step can look unfinished after a later step has undone its work.
  */
 function listBuiltInStepsWithWork({ plan, facts }: NewPlan): readonly Step[] {
   const forecast = forecastPlan(plan, facts)
@@ -169,8 +168,8 @@ function explainMissingStep(work: UnfinishedWork, neededNow: Steps, halfDone: St
 }
 
 /**
- * Reports a step that would wait for a different condition in a new plan than in the interrupted run. Only steps that do nothing
- * but wait are compared. Other steps get fewer postconditions as earlier work is completed, so a difference means nothing there.
+ * Reports a wait step whose condition would be different in a new plan.
+ * Other steps are not compared, because their postconditions normally change as the run progresses.
  */
 function explainChangedWaitCondition(work: UnfinishedWork, neededNow: Steps): string | undefined {
   const oldWaits = new Map(work.steps.filter(onlyWaits).map(({ id, goal }) => [id, canonicalJson(goal)]))
@@ -191,8 +190,8 @@ function explainUnannouncedDowntime(work: UnfinishedWork, neededNow: Steps): str
 }
 
 /**
- * Reports a host on which the remaining steps need Docker, but where Docker is stopped and no remaining step starts it.
- * This check is a fallback for when the comparison with a new plan has found no problem.
+ * Reports a host on which Docker is stopped, if the remaining steps need Docker there but would not start it.
+ * This catches problems that the comparison with a new plan has missed.
  */
 function explainEngineLeftStopped(work: UnfinishedWork, diagnosis: Diagnosis): string | undefined {
   const { steps, begun: stepsUnderWay } = work

@@ -14,9 +14,9 @@ const PERIODS = {
 }
 
 /**
- * Lists the backups to delete. Only good backups count towards `keep`. A damaged or otherwise flawed backup may still have newer
- * data than the good backup before it, so it is kept for as long as that good backup is. For each volume or service in
- * `dataNames`, the newest backup that passed a test restore is always kept.
+ * Lists the backups to delete. Only good backups count towards `keep`.
+ * - A flawed backup is kept as long as the good backup before it, because it may have newer data.
+ * - For each volume or service, the newest backup that passed a test restore is always kept.
  * @param newestFirst the backups of one cluster
  */
 export function listExpiredBackups<Backup extends ListedBackup>(

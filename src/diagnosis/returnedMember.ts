@@ -7,9 +7,9 @@ import type { ClusterRecord } from './record.ts'
 import { readRegistryMembers } from './registry.ts'
 
 /**
- * A registry host that was declared lost may come back, which normally causes errors that block `runbook apply`. If the returned
- * hosts are the only hosts that serve clients, we downgrade those errors to warnings, because `runbook apply` may be the only way
- * to bring up a new host. Afterwards, `runbook status` reports the old hosts, and `runbook repair` stops them.
+ * Lets `runbook apply` run although a registry host that was declared lost has come back. This is normally an error.
+ * We make it a warning if no other host serves clients, because `runbook apply` may be the only way to set up a new host.
+ * `runbook repair` stops the returned host afterwards.
  */
 export function tolerateReturnedMembers(
   findings: readonly Finding[],

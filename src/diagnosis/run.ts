@@ -17,8 +17,8 @@ type OutdatingCause = (typeof OUTDATING_CAUSES)[number]
 type OtherSign = 'running' | 'unreadable' | 'withoutCopy' | 'replaced' | 'finished' | 'givenUp' | 'lostData'
 
 /**
- * What we have found out about an unfinished run, from its local folder and from the hosts. Each string field is set if the
- * condition was observed, and holds a message for the user. It is undefined if the condition was not observed or not checked.
+ * What we have found out about an unfinished run, from its local folder and from the hosts.
+ * Each string field stands for one observation, and holds the message for the user.
  */
 export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: string | undefined } & {
   readonly drill?: { readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
@@ -28,7 +28,7 @@ export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: stri
   readonly silentHosts?: readonly HostName[]
   /** True if planning the run's command again gives a plan without errors. Undefined if we have not tried, or could not tell. */
   readonly isNewPlanAccepted?: boolean | undefined
-  /** True if a new plan would repeat custom steps that the run has finished, or may have. */
+  /** True if a new plan might repeat user-defined steps that this run has already done. */
   readonly hasWorkToKeep?: boolean
   /**
    * Set if the run is a `runbook restore --volume` or `--service`, which overwrites the data even if it is not lost.
@@ -37,7 +37,7 @@ export type RunEvidence = { readonly [sign in OutdatingCause | OtherSign]?: stri
   readonly namedRestore?: { readonly isDataBack: boolean }
 }
 
-/** The state of an unfinished run. `why` is a sentence for people. */
+/** The state of an unfinished run. `why` explains the state to the user. */
 export type RunState = { readonly why: string } & (
   | { readonly is: 'running' | 'resumable' | 'finished' | 'replaced' | 'withoutCopy' | 'unknown' }
   | { readonly is: 'waiting'; readonly hosts: readonly HostName[] }
@@ -47,7 +47,7 @@ export type RunState = { readonly why: string } & (
   | { readonly is: 'drill'; readonly hasJournal: boolean; readonly hasActiveFaults: boolean }
 )
 
-/** Decides the state of a run, for `status`, `resume` and `rollback` alike. The first matching evidence wins. */
+/** Decides the state of a run for `runbook status`, `resume` and `rollback`. The checks below are in order of priority. */
 export function judgeRun(evidence: RunEvidence): RunState {
   const { silentHosts: hosts = [], isNewPlanAccepted } = evidence
   const silence = `the run needs ${hosts.join(', ')}, which ${hosts.length === 1 ? 'does' : 'do'} not answer`

@@ -34,8 +34,8 @@ export function listRunningVersions({ ucp, dtr }: Topology, facts: Facts) {
 }
 
 /**
- * Removes two changes from the configuration that a repair or backup works with, because only `runbook apply` may make them:
- * finishing a half-done UCP upgrade, and moving the images to a new storage.
+ * Keeps a repair or backup from making changes that are reserved for `runbook apply`.
+ * These changes are finishing a UCP upgrade, and moving the images to a new storage.
  */
 export const withoutWaitingChanges = cacheByPair((topology: Topology, facts: Facts): Topology => {
   const { ucp, dtr, registry } = topology
@@ -73,8 +73,8 @@ export function findOtherReplicaPorts({ dtr }: Topology, facts: Facts): Readonly
 }
 
 /**
- * Lists the queries that check the open-source registry on each host, using the port and version that were last applied. If the
- * user has since edited the port or version, the playbook's own queries use the new values, so these extra queries are needed.
+ * Lists the queries that check the open-source registry with its last applied port and version.
+ * The playbook's own queries are not enough, because the user may have edited the port or version since.
  */
 export function listClashQueries({ registry }: Topology): readonly FactRef[] {
   return registry?.hosts.map(host => registryMemberQuery(registry, host)) ?? []
@@ -88,8 +88,7 @@ export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Fa
   const { registry } = topology
   if (!registry) return []
   const members = listRegistryHostsInRestartOrder(topology, registry, facts)
-  // If some host already runs with the playbook's settings, the edit is being rolled out.
-  // The remaining hosts then count as outdated and a repair updates them, so the edit blocks nothing.
+  // An edit that is already being rolled out blocks nothing, because a repair updates the remaining hosts too.
   const isEditAlreadyRollingOut = members.some(({ state }) => state === 'done')
   if (isEditAlreadyRollingOut || findLostStorage(topology, facts)) return []
   const serving = members.filter(({ state }) => state === 'serving')
@@ -103,7 +102,9 @@ export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Fa
   ]
 }
 
-/** Asks the open-source registry's serving members which NFS export they mount, if none of them uses the playbook's storage. */
+/**
+ * Lists the queries that find the NFS export which the registry still uses after the user has changed `storage` in the playbook.
+ */
 export function listQueriesForFormerNfsExport(topology: Topology, facts: Facts): readonly FactRef[] {
   const { registry } = topology
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []

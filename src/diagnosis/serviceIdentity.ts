@@ -19,10 +19,7 @@ export interface Agreement {
   readonly isSplitDespiteSameId?: true
   /** The hosts, grouped by the cluster that they belong to. There is more than one group if the service has split. */
   readonly sides: readonly (readonly HostName[])[]
-  /**
-   * The hosts whose cluster id equals the id that runbook saved earlier.
-   * If the member lists show a split, this is further limited to the hosts on the majority side.
-   */
+  /** The hosts that have the expected cluster id, which runbook saved earlier. After a split, only the majority side counts. */
   readonly trustedHosts: readonly HostName[]
   /** The cluster id that the members report now. If they disagree, this is the first id that was reported. */
   readonly observedId: string | undefined
@@ -52,8 +49,8 @@ function isKnownToHaveNoData(service: CustomService, member: ServiceMember, fact
   const isUninstalled = health === null
   const hasIdCommandFailed = id === UNKNOWN_ID
   if (hasIdCommandFailed) return isUninstalled
-  // If a healthy member prints no cluster id, either it has no data or the playbook's `identity` command is broken.
-  // We know that the command works only if it has produced an id before, which was then saved on the host.
+  // A healthy member without a cluster id may be empty, or the playbook's `identity` command may be broken.
+  // We trust the command only if it has printed an id on this host before.
   const mayIdCommandBeBroken = health?.healthy && !idSavedEarlier
   return id === ID_OF_EMPTY_MEMBER && !mayIdCommandBeBroken
 }
@@ -100,7 +97,7 @@ export function explainDisagreement({ is, sides }: Agreement): string | undefine
     : `runs a different cluster on ${hostLists.join()} than at the last apply`
 }
 
-/** Lists the hosts that belong to the wrong cluster, which is any cluster that contains none of the `trustedHosts`. */
+/** Lists the hosts that belong to a different cluster than the trusted hosts. */
 export function listHostsOfOtherClusters({ is, sides, trustedHosts }: Agreement): readonly HostName[] {
   return is === 'agreed' ? [] : sides.filter(side => !side.some(host => trustedHosts.includes(host))).flat()
 }

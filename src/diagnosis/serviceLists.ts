@@ -1,4 +1,4 @@
-/** Compares what `members.list` prints on the members of a declared service. */
+/** Compares the member lists of a user-defined service. Each member prints its own list with the `members.list` command. */
 import { checkHolds } from '../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
@@ -29,9 +29,8 @@ export function readMemberLists(service: CustomService, facts: Facts): readonly 
 }
 
 /**
- * Compares the member lists that two members have printed. Returns true if `list` omits the second member, and also more than
- * half of the names in the second member's list. We tolerate smaller differences because the hosts are not queried at the same
- * moment, and a member may be restarting or joining.
+ * True if two member lists differ so much that the cluster must have split.
+ * Small differences are normal, because the hosts are queried at different moments and a member may be restarting or joining.
  */
 function omitsMostOfOtherList(list: MemberList, other: MemberList): boolean {
   const missing = other.listedNames.filter(name => !list.listedNames.includes(name))

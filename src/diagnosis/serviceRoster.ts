@@ -1,4 +1,4 @@
-/** How the service's own list of members differs from the playbook's. */
+/** Compares a service's own list of members with the members in the playbook. */
 import { serviceFact } from '../os/facts.ts'
 import { checkHolds } from '../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
@@ -14,14 +14,14 @@ import type { Machine } from '../plan/machine.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Group, GroupMember } from './nextMove.ts'
 
-/** A member that the service lists, and the playbook does not. */
+/** A member that the service still lists, although it is not in the playbook. */
 export interface FormerMember {
-  /** The name or address under which the service lists it. */
+  /** The member's name or address, as it appears in the service's member list. */
   readonly word: string
   /** The member's host, if that host is still in the playbook for some other purpose. */
   readonly host?: HostName
   readonly running?: Check
-  /** True if its unit is seen to run. */
+  /** True if the member's systemd unit is known to be running. */
   readonly isRunning: boolean
 }
 
@@ -31,11 +31,11 @@ export interface Membership {
   readonly former: readonly FormerMember[]
   /** The members that the service does not list yet. */
   readonly newcomers: readonly ServiceMember[]
-  /** The members that are listed, and have lost their data. They are removed, and added again. */
+  /** Members that have lost their data. They must be removed from the service and added again. */
   readonly emptied: readonly ServiceMember[]
 }
 
-/** Returns undefined if no healthy member gives a list. */
+/** Compares the service's member list with the playbook. Returns undefined if no healthy member could print that list. */
 export function diagnoseMembership(service: CustomService, facts: Facts): Membership | undefined {
   const [list] = readMemberLists(service, facts)
   if (!list) return undefined
@@ -62,8 +62,8 @@ function listMembersYetToJoin(service: CustomService, listedNames: readonly stri
 }
 
 /**
- * Requires `members.add`.
- * Without it, a member joins through its configuration and resyncs by itself, and might never be readmitted after a removal.
+ * Lists the wiped members to remove from the service and add again. This needs a `members.add` command, because a removed member
+ * might never get back in without it. A service without that command resyncs a wiped member by itself.
  */
 function listWipedMembersToAddAgain(service: CustomService, listedNames: readonly string[], facts: Facts) {
   const canRemoveAndAdd = hasCommand(service, 'members.remove') && hasCommand(service, 'members.add')
@@ -93,8 +93,8 @@ function isSeenWithoutData(service: CustomService, member: ServiceMember, facts:
 }
 
 /**
- * Returns the state of each member of a service under `services:`. The service's own member list normally says which hosts have
- * joined. If no such list is available, we assume that all hosts have joined, except for empty hosts that replace a lost machine.
+ * Returns the state of each member of a user-defined service. If the service cannot list its members, we assume that every host
+ * has joined. The exception is an empty host that replaces a lost machine.
  */
 export function readServiceMembers(
   service: CustomService,

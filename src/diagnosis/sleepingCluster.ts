@@ -39,8 +39,8 @@ export function isClusterAsleep(context: RecoveryContext): boolean {
 
 /** Returns the stopped Docker Engines that must start before the swarm and DTR can list their members. */
 export function findEnginesToStart(topology: Topology, facts: Facts): readonly SleepingHost[] {
-  // To see whether a node still has its volumes, we need Docker to be running.
-  // So start Docker on the hosts that should have a backed-up volume, even if they are no longer in a swarm.
+  // Start Docker on every host that should have a backed-up volume, even if the host has left the swarm.
+  // We cannot check a host's volumes while Docker is stopped.
   const volumeHosts = listHostsOfBackedUpVolumes(topology, facts)
   const emptyVolumeHosts = topology.docker.hosts.filter(
     host => volumeHosts.includes(host) && isEngineStoppedWithEmptyDisk(facts, host),
@@ -54,23 +54,22 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const givenUp = findGivenUpHostsAtRest(topology, facts)
   const swarm = diagnoseSwarm(topology, facts)
   const asleep = swarm.asleep.filter(({ host }) => !givenUp.includes(host))
-  // Start a manager that has left the playbook only if the swarm still counts on it. Otherwise it may have been given up, and
-  // could form a second swarm with another old manager.
+  // A manager that was deleted from the playbook is started only if it still has a vote in the swarm.
+  // Two removed managers could form a second swarm.
   const stoppedHosts = asleep.filter(
     engine =>
       topology.docker.hosts.includes(engine.host) ||
       (engine.manager ? swarm.voters.includes(engine.host) : findReplicasOnStoppedHost(engine).length > 0),
   )
   if (!spec || stoppedHosts.length === 0) return []
-  // If all managers have lost their swarm state, the cluster must be restored.
-  // The restore needs to see which volumes still exist on the workers, so Docker has to be started there.
+  // If all managers are wiped, start Docker on the workers. The restore needs to see which volumes the workers still have.
   const mayHideVolumes =
     listTrackedVolumes(topology).some(({ decision }) => isBackedUp(decision)) &&
     spec.managers.every(host => lacksManagerState(topology, facts, host))
   if (swarm.withLeader.length === 0)
     return mayHideVolumes || stoppedHosts.some(one => one.manager || !one.readable) ? stoppedHosts : []
-  // Upgrades and the removal of a DTR replica begin with a backup, which needs all managers to be running. That includes managers
-  // that were deleted from the playbook. No other step would start Docker on those hosts, so it has to be started here.
+  // Managers that were deleted from the playbook must be started here, because no other step starts them.
+  // They are needed for the backup that precedes an upgrade or the removal of a DTR replica.
   const hasFormerManager = stoppedHosts.some(
     ({ host, manager }) => manager && !topology.docker.hosts.includes(host),
   )
@@ -82,15 +81,15 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
     isUcpOutdated(topology, facts)
   if (hasFormerManager && (isUpgrade || hasFormerReplica)) return stoppedHosts
   const swarmHostnames = swarm.nodes.map(node => node.hostname)
-  // A stopped worker that this swarm does not list was either removed or belongs to another swarm.
-  // Only its running engine shows which. A host under `managers` can be such a worker, if it was demoted before its removal.
+  // Start the workers that this swarm does not list, to find out whether they were removed or belong to another swarm.
+  // A host that the playbook lists as a manager can be such a worker too, if it was demoted before its removal.
   const nodeHosts = [...spec.managers, ...spec.workers]
   const strayWorkers = stoppedHosts.filter(
     ({ host, manager, readable }) =>
       readable && !manager && nodeHosts.includes(host) && !swarmHostnames.includes(host),
   )
-  // A lost data centre may come back with managers that the swarm has since removed.
-  // In that case, leave Docker stopped on its hosts. The `site-rejoin` recovery starts them one at a time.
+  // Leave Docker stopped in a lost data centre that has come back, because the swarm may have removed its managers.
+  // The `site-rejoin` recovery starts those hosts one at a time.
   const isSiteBack = spec.managers.some(
     host =>
       isEngineStopped(facts, host) &&
@@ -99,7 +98,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   )
   if (!isSiteBack && swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
   const stoppedSwarmHosts = stoppedHosts.filter(({ host }) => swarmHostnames.includes(host))
-  // Only a running engine shows whether a replica without containers has left its data in volumes.
+  // A replica without containers may still have data volumes. We can check that only while Docker is running.
   const mayHoldVolumes = (host: HostName): boolean =>
     topology.dtr?.replicas.some(replica => replica.host === host) === true
   const mayHoldReplica = stoppedSwarmHosts.some(
@@ -113,7 +112,10 @@ function isUcpOutdated({ ucp }: Topology, facts: Facts): boolean {
   return !!ucp?.managers.some(host => ![undefined, ucp.version].includes(getUcpVersion(host, facts)))
 }
 
-/** UCP's upgrade waits for all nodes. The old node of a rebuilt host is removed only once that host's engine runs. */
+/**
+ * Lists the reinstalled hosts on which Docker must be started before UCP can be upgraded.
+ * The upgrade waits for every listed node, and a reinstalled host's old node is removed only once Docker runs there.
+ */
 function listRebuiltNodesThatBlockUcpUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
   if (!isUcpOutdated(topology, facts)) return []
   const listed = diagnoseSwarm(topology, facts).nodes.map(({ hostname }) => hostname)

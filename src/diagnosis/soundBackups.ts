@@ -19,18 +19,15 @@ export interface ListedBackup {
   /** Reasons why the backup set is incomplete. Empty for a complete backup. */
   readonly missing: readonly string[]
   /**
-   * Set if one of the backup's files cannot be read from the backup store. If the unreadable file holds the backup's metadata,
-   * the `set` field is undefined, and `keptAt` may be later than the time at which the backup was really made.
+   * Set if one of the backup's files cannot be read from the backup store.
+   * If the metadata file is unreadable, `set` is undefined and `keptAt` may be later than the backup's real time.
    */
   readonly unreadable?: { readonly reason: string; readonly help: string; readonly isArchived: boolean }
-  /**
-   * The result of checking this backup for signs of data loss. Undefined if the check has not run yet, or if the backup has
-   * nothing to check: no list of image tags, and no application data.
-   */
+  /** The result of checking this backup for signs of data loss. Undefined if the check has not run, or found nothing to check. */
   readonly assessment?: Assessment
   readonly damage: Damage
   readonly trials: Trials
-  /** The time at which it was made, in RFC 3339 format. */
+  /** The time at which the backup was made, in RFC 3339 format. */
   readonly keptAt?: string
   /** Set if the backup was made by a cluster that had already been replaced: the time of that takeover. */
   readonly replacedAt?: string
@@ -58,8 +55,7 @@ const explainDataLossShownBy = ({ assessment }: ListedBackup): string | undefine
 export const isMarked = (backupSet: ListedBackup): boolean => explainDataLossShownBy(backupSet) !== undefined
 
 /**
- * True if the backup was made by an old cluster after that cluster had been replaced, and the user has not asked for this backup.
- * Such a backup is restored only on explicit request.
+ * True if the user must name this backup before it can be restored, because it comes from a cluster that was already replaced.
  */
 export const mustBeNamed = ({ replacedAt, isNamed }: ListedBackup): boolean =>
   replacedAt !== undefined && !isNamed
@@ -138,7 +134,7 @@ export function isFileNeeded(
   return data.some(part => part.file === file && wanted.parts.includes(part.name))
 }
 
-/** Returns the problem that the last check has found in a file which the restore needs. */
+/** Describes the known damage in a backup. Ignores files that the restore does not need. */
 export function explainDamage(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
   const damagedFile = Object.keys(backupSet.damage).find(file => isFileNeeded(backupSet, file, wanted))
   return damagedFile === undefined ? undefined : backupSet.damage[damagedFile]
@@ -161,8 +157,8 @@ export function listMarks(
         !(older.assessment?.marks ? showsDataLossOf(older, [part]) : isMarked(older)),
     )
     const ofSameSwarm = unmarked.filter(older => isBackupOf(backupSet, older.set, 'swarm'))
-    // If this swarm has no earlier backups, it may have been reinstalled, and should have the data of the previous swarm with the
-    // same name. That does not apply after `runbook reset`, which deletes the data on purpose.
+    // A swarm without earlier backups may have been reinstalled, so compare it with the previous swarm of the same name.
+    // Skip that comparison after `runbook reset`, which deletes the data on purpose.
     if (ofSameSwarm.length > 0 || backupSet?.swarm.followsReset) return ofSameSwarm
     return unmarked.filter(older => isBackupOf(backupSet, older.set, 'name'))
   }

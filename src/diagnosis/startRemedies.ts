@@ -12,8 +12,8 @@ export function describeStart(d: Diagnosis): string {
 }
 
 /**
- * A drained or paused node may still be under maintenance.
- * So unless the node keeps a DTR replica from starting, runbook does not reactivate it, and just tells the user how to do that.
+ * Tells the user how to reactivate a drained or paused node.
+ * The node may still be under maintenance, so runbook reactivates it automatically only if it blocks a DTR replica.
  */
 export const activateAfterMaintenance: Remedy = {
   // A half-applied playbook edit, such as a Docker upgrade, may have drained the node. That case gets different advice.

@@ -24,7 +24,7 @@ function isStorageBrokenOnReplicaHost(topology: Topology, facts: Facts): boolean
   })
 }
 
-/** Lists the registry's hosts that have the client for the shared storage, and that the storage refuses. */
+/** Lists the registry hosts that cannot read the shared storage. Skips hosts on which the NFS client is not installed yet. */
 export function listHostsRefusedByStorage({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const remainingTopology = withoutLostHosts(topology, lost)
   const hasClient = (host: HostName): boolean =>
@@ -36,15 +36,17 @@ export function listHostsRefusedByStorage({ topology, facts, lost }: RecoveryCon
 }
 
 /**
- * Builds the query for whether a host can read DTR's shared files.
- * There is none for S3, since a recovery must work without its keys.
+ * Builds the query that checks whether a host can read DTR's shared storage.
+ * Returns undefined for S3, because a recovery must work without the S3 credentials.
  */
 export function sharedFilesQuery(topology: Topology, host: HostName) {
   const target = toDirectlyAccessibleStorage(topology.storage)
   return target && target.kind !== 's3' ? storageMarkersQuery(topology, target, host) : undefined
 }
 
-/** True if the host has tried to read DTR's shared files, and failed. Its replica cannot be healthy until that is mended. */
+/**
+ * True if the host failed to read DTR's shared storage. The replica on that host cannot be healthy until the storage is readable.
+ */
 export function hasFailedToReadSharedStorage(topology: Topology, facts: Facts, host: HostName): boolean {
   const query = sharedFilesQuery(topology, host)
   return query !== undefined && lookUpAnswer(query, facts)?.unreadable !== undefined

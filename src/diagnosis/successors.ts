@@ -1,7 +1,6 @@
 /**
- * Handles the replacement of a dead machine by a new host in the playbook, which is called its successor. When the user declares
- * the old machine lost, runbook stores that on the hosts. From then on, the expected configuration has the successor in place of
- * the old machine, so a normal `runbook repair` sets the successor up.
+ * Replaces a dead machine with a new host from the playbook, called its successor. Once the user declares the old machine lost,
+ * the successor takes its place in the expected configuration. A normal `runbook repair` then sets the successor up.
  */
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { getProperty } from '../os/text.ts'
@@ -27,7 +26,7 @@ export interface ReplacedMachine extends Machine {
   readonly successors: readonly Machine[]
 }
 
-/** Lists the cluster's machines that the playbook replaces: they have no role any more, and a new host has one of their roles. */
+/** Lists the machines that the user has replaced in the playbook, by giving their roles to new hosts. */
 export function listReplacedMachines(
   topology: Topology,
   facts: Facts,
@@ -40,8 +39,7 @@ export function listReplacedMachines(
     const namesake = wantedByName.get(old.name)
     return !namesake || !hasSameAddress(namesake, old)
   })
-  // If only a host's name or only its address has changed, we treat it as the same machine.
-  // The exception is a host with nothing installed on it, which must be a new machine.
+  // A host that keeps either its name or its address is still the same machine, unless nothing is installed on it.
   const isSame = (old: Machine, host: Machine): boolean =>
     isSameMachine(old, host) ||
     ((old.name === host.name || hasSameAddress(old, host)) && !isWiped(topology, facts, host.name))
@@ -122,7 +120,7 @@ export function inferMachines(
   })
 }
 
-/** Returns undefined if the machine is not a swarm node, or the swarm has no leader to list its nodes. */
+/** True if the swarm lists the machine as up. Undefined if the machine has no swarm role, or if the swarm has no leader. */
 export function isUpInSwarm(topology: Topology, facts: Facts, { name, roles }: Machine): boolean | undefined {
   const spec = getClusterSpec(topology)
   const nodes = spec && roles.some(role => NODE_ROLES.includes(role)) ? listSwarmNodes(spec, facts) : []
@@ -146,8 +144,8 @@ export function listSucceededMachines(
 }
 
 /**
- * True if a repair can safely ignore a machine that was deleted from the playbook but still works. This holds for a plain worker,
- * which is in no quorum and behind no load balancer, provided that no other host in the playbook has taken its name.
+ * True if a repair can safely ignore a working machine that was deleted from the playbook.
+ * That is safe for a plain worker, because no quorum or load balancer depends on it.
  */
 export function canBeLeftAside({ hosts }: Topology, { name, roles }: Machine): boolean {
   return roles.join() === 'worker' && !hosts[name]
@@ -155,8 +153,7 @@ export function canBeLeftAside({ hosts }: Topology, { name, roles }: Machine): b
 
 /**
  * Returns a copy of the stored cluster description in which each lost machine is swapped for its replacement hosts.
- * Replacing a worker that still works is a job for `runbook apply` rather than a repair, so the copy omits both
- * that worker and its replacement.
+ * A worker that still works is left out, and so is its replacement: only `runbook apply` may replace a working host.
  */
 export function withSuccessors(
   record: ClusterRecord,
@@ -190,8 +187,8 @@ export function withRemovalOf(machines: readonly Machine[], topology: Topology, 
   if (machines.length === 0) return topology
   const { absent, dtr } = topology
   const spec = getClusterSpec(topology)
-  // Skip a dead node whose replacement has the same hostname.
-  // It looks like the old entry of a reinstalled host, and such entries are removed anyway.
+  // Skip a dead node if its replacement has the same hostname.
+  // It then looks like a reinstalled host, whose old node is removed anyway.
   const nodes = (spec ? listSwarmNodes(spec, facts) : [])
     .filter(node => classifyNodeState(node) === 'down' && !topology.docker.hosts.includes(node.hostname))
     .map(({ hostname }) => hostname)

@@ -55,10 +55,7 @@ export function findManagerWithUnrepairedUcp(topology: Topology, facts: Facts): 
   return hasRepairBegun || doesEtcdMissOthers || areOthersDropped ? host : undefined
 }
 
-/**
- * Detects a recovery from quorum loss that was interrupted after the swarm had been rebuilt from one manager, and returns that
- * manager. The signs are that UCP's databases are not repaired yet, or that the swarm still lists the other managers as down.
- */
+/** Detects an interrupted recovery from quorum loss. Returns the manager from which that recovery has rebuilt the swarm. */
 export function findSurvivorOfUnfinishedRecovery({
   topology,
   facts,
@@ -74,9 +71,8 @@ export function findSurvivorOfUnfinishedRecovery({
 }
 
 /**
- * Chooses the manager to rebuild the swarm from. Prefers one that sees a leader, then one whose UCP databases run, then the first.
- * The manager with the newest Raft log would be best, but cannot be identified without a leader.
- * A manager that was given up earlier is chosen only if no other is left.
+ * Chooses the manager to rebuild the swarm from. The manager with the newest Raft log would be best, but we cannot identify it
+ * without a leader. So we choose the manager that looks healthiest.
  */
 export function chooseSurvivingManager(context: RecoveryContext): HostName | undefined {
   const { facts } = context

@@ -36,22 +36,19 @@ export interface SwarmState {
   readonly withLeader: readonly HostName[]
   /** The swarm's node list. Empty without a leader. */
   readonly nodes: readonly Node[]
-  /**
-   * The swarm's managers according to `docker info` on a running node, whatever roles the playbook gives these hosts.
-   * Empty if no node is running.
-   */
+  /** The swarm's actual managers, according to `docker info` on a running node. Empty if no node is running. */
   readonly voters: readonly HostName[]
-  /** The playbook's nodes that the swarm lists as down or not at all. Halted ones do not count. Empty without a leader. */
+  /** The playbook's nodes that are down or missing from the swarm. Excludes `halted` nodes. Empty if the swarm has no leader. */
   readonly downNodes: readonly HostName[]
-  /** Hosts that still have a manager's state although the swarm has dropped them, whether their engines run or not. */
+  /** Managers that the swarm has removed, but that still have their old state. They may be running or stopped. */
   readonly givenUp: readonly HostName[]
-  /** Hosts whose engine is stopped, and whose disk has the state of a swarm node or cannot be read. */
+  /** Hosts on which Docker is stopped, and that may be swarm nodes. */
   readonly asleep: readonly SleepingHost[]
   /** Managers of this swarm that wait for its unlock key. */
   readonly locked: readonly HostName[]
   /** The playbook's nodes that are halted (locked, in error or pending), and that are still members of this swarm. */
   readonly halted: readonly HostName[]
-  /** The playbook's nodes that run in another swarm than the primary manager, or were removed from its swarm. */
+  /** The playbook's nodes that are running but do not belong to this swarm, for example because they were removed. */
   readonly foreign: readonly HostName[]
   /**
    * The hosts that still consider themselves swarm nodes, although all the managers that they know have lost their swarm state.
@@ -87,15 +84,14 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
   const liveNodes = nodes.filter(node => classifyNodeState(node) !== 'down')
   const isDown = (host: HostName) =>
     nodes.length > 0 && !getHaltReason(facts, host) && !liveNodes.some(({ hostname }) => hostname === host)
-  // Decides whether a host is still a member of this swarm. Without a leader, there is no node list, so we assume that it is. The
-  // exception is a locked host that a running manager does not list as a peer: only managers can be locked, and the managers of a
-  // swarm all know each other.
+  // True if a host is still a member of this swarm. Without a leader there is no node list, so we normally assume yes.
+  // A locked host can still be checked: it must be a manager, so a running manager would list it as a peer.
   const isCountedOn = (host: HostName): boolean =>
     nodes.length > 0
       ? nodes.some(({ hostname }) => hostname === host)
       : getHaltReason(facts, host) !== 'locked' || managerWitness === undefined || voters.includes(host)
-  // A manager's own list of managers is not always available for comparison. In that case, treat the manager as removed if a
-  // running node no longer lists it. Locked managers are skipped, because their state cannot be inspected.
+  // As a fallback, treat a manager as removed if a running node no longer lists it.
+  // Locked managers are skipped, because their state cannot be inspected.
   const isNoLongerVoter = (host: HostName): boolean =>
     voters.length > 0 &&
     !voters.includes(host) &&
@@ -143,10 +139,7 @@ function judgeQuorumIfNoLeaderIsSeen(managers: readonly HostName[], facts: Facts
   return haltedCount > 0 || isAnyUnableToAnswer ? 'unknown' : 'absent'
 }
 
-/**
- * Returns the hosts that are running as swarm nodes but do not belong to the swarm of the manager `primary`.
- * They are either in a different swarm, or were removed from this swarm.
- */
+/** Lists the running nodes that do not belong to the same swarm as the manager `primary`, including removed nodes. */
 export function findForeignNodes(
   hosts: readonly HostName[],
   primary: HostName,

@@ -27,10 +27,7 @@ export function assessEngines({ members }: Group): Verdict {
   return toVerdict(states.includes('empty') ? 'absent' : 'healthy')
 }
 
-/**
- * Assesses the swarm's health. The quorum counts as lost only if the managers that answer show that there is no leader, not
- * merely because managers are unreachable.
- */
+/** Assesses the swarm's health. Unreachable managers alone do not prove that the quorum is lost. */
 export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (managers.length === 0) return assessEngines(readEngines(topology, facts))
@@ -53,7 +50,7 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   return toVerdict(areAllNodesKnown ? 'healthy' : 'unknown')
 }
 
-/** Leaves out nodes whose hostname is their id. Those are leftovers of failed joins (RB0846). */
+/** Lists the swarm's nodes without the leftovers of failed joins (RB0846). Such a leftover has its node id as its hostname. */
 function listNamedNodes(topology: Topology, facts: Facts) {
   return diagnoseSwarm(topology, facts).nodes.filter(node => node.hostname !== node.id)
 }
@@ -68,8 +65,7 @@ export function hasEvenManagerCount(topology: Topology, facts: Facts): boolean {
 export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
   const { quorum, givenUp } = diagnoseSwarm(topology, facts)
   if (quorum === 'unknown') return mayHaveLeaderOutOfSight(topology, facts) ? undefined : false
-  // If the managers that we can see were removed from the swarm, they know nothing about the real swarm.
-  // The real swarm may have a leader, so the answer is unknown.
+  // Managers that were removed from the swarm cannot tell us whether the real swarm has a leader.
   const seesOutdatedLeader = (host: string) => diagnoseHost(facts, host).seesLeader && givenUp.includes(host)
   const mayNewSwarmLiveOn = quorum === 'lost' && listClusterManagers(topology).some(seesOutdatedLeader)
   return mayNewSwarmLiveOn ? undefined : quorum === 'held'

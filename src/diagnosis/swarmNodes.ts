@@ -24,7 +24,7 @@ export function listSwarmNodes(spec: ClusterSpec, facts: Facts): readonly Node[]
   return lookUpAnswer(swarmNodesQuery(pickPrimaryManager(spec, facts)), facts) ?? []
 }
 
-/** An empty list means that no manager could list the nodes, so no host counts as missing. */
+/** True if the swarm does not list the host. An empty `nodes` means that the list is unknown, so the result is then false. */
 export function isMissingFromNodeList(nodes: readonly Node[], host: HostName): boolean {
   return nodes.length > 0 && !nodes.some(({ hostname }) => hostname === host)
 }

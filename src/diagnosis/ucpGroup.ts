@@ -38,7 +38,7 @@ export function readUcpMembers({ topology, facts }: RecoveryContext, managers: G
   }
 }
 
-/** A manager that could not be queried may be up, so only the failures that were seen count. */
+/** Lists UCP's databases that are known to have lost their quorum. A manager that did not answer is not counted as down. */
 export function listUcpDatabasesWithoutQuorum(topology: Topology, facts: Facts): readonly string[] {
   const lost = getUcpQuorums(topology, facts).filter(quorum => isMajorityLost(countQuorum(quorum, facts)))
   return lost.map(({ name }) => name)

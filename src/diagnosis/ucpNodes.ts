@@ -10,7 +10,7 @@ import { customCertificateQuery, buildCertificateServedCheck } from '../products
 import { findUcpUpgradePath } from '../products/ucp/upgradePath.ts'
 import { reportsNoSwarm } from './hosts.ts'
 
-/** Returns the UCP version of a node; undefined if it has none or could not be asked. Containers outside of a swarm are only leftovers. */
+/** Returns the UCP version on a node, if known. UCP containers on a host outside any swarm are leftovers, and are ignored. */
 export function getUcpVersion(host: HostName, facts: Facts): string | undefined {
   return reportsNoSwarm(facts, host) ? undefined : lookUpAnswer(ucpNodeQuery(host), facts)?.version
 }
@@ -24,8 +24,8 @@ export function isUcpOnHost(facts: Facts, host: HostName): boolean {
 }
 
 /**
- * While UCP moves to another CA, returns the managers that do not serve the playbook's certificate yet. A manager may have the
- * new CA's file and still serve the old certificate: after an interrupted step, or if it has yet to start or join.
+ * During a switch to a new CA, lists the UCP managers that do not serve the new certificate yet.
+ * Having the new CA's file is not enough. For example, an interrupted step can leave a manager serving the old certificate.
  */
 export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly HostName[] {
   const { certificates } = ucp

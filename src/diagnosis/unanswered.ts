@@ -18,7 +18,7 @@ import { listTrackedVolumes } from '../products/volumes/declared.ts'
 import { locateVolumes } from './volumes.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
 
-/** A query that a reachable host has failed to answer twice, although none of the query's dependencies is known to be down. */
+/** A query that failed twice for no known reason: the host is reachable, and nothing that the query needs is known to be down. */
 export interface UnansweredQuery extends FactRef {
   readonly reason: string
 }
@@ -33,10 +33,7 @@ interface Situation {
 }
 
 interface GuardingFact {
-  /**
-   * What must be running for this query to work: Docker on the host, or a swarm leader.
-   * If that is down, a missing answer is expected, and other safety checks report the outage.
-   */
+  /** What must be running for this query to work. We expect no answer while it is down, and other checks report that outage. */
   readonly needs?: 'engine' | 'leader'
   /** Returns true if a safety check of the given plan depends on this query. If omitted, the query always matters. */
   readonly matters?: (situation: Situation) => boolean
@@ -45,8 +42,8 @@ interface GuardingFact {
 const hasWorkOnHost = ({ work, host }: Situation): boolean => work.some(step => step.host === host)
 
 /**
- * True if the plan depends on the host's answers about swarm membership.
- * A plan that only deploys stacks never does, because it can use any manager that sees a leader.
+ * True if the plan needs to know whether this host is in the swarm.
+ * A plan that only deploys stacks does not, because it can use any working manager.
  */
 function decidesMembership(situation: Situation): boolean {
   const { topology, host, work } = situation
@@ -55,8 +52,8 @@ function decidesMembership(situation: Situation): boolean {
 }
 
 /**
- * True if we need this host's list of volumes to notice a lost volume. A restore is a special case: if a volume's node hangs, the
- * user restores the volume to another node. That restore does not touch the hung node, so it needs no answer from there.
+ * True if we need this host's list of volumes to notice a lost volume.
+ * A restore needs the list only from the hosts that it changes. This lets the user move a volume away from a node that hangs.
  */
 function mayHideLostVolume(situation: Situation): boolean {
   const { topology, facts, host, work } = situation
@@ -79,22 +76,21 @@ const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
   'docker.members': { needs: 'leader', matters: decidesMembership },
   'docker.objects': { needs: 'leader' },
   'ucp.node': { needs: 'engine', matters: decidesMembership },
-  // With one replica and no backups, no safety check uses this answer: there is no quorum to lose, and the check that prevents a
-  // fresh install over lost data applies only if there is a backup.
+  // This answer does not matter for a single replica without backups.
+  // There is no quorum to protect, and the check for lost data needs a backup.
   'dtr.replica': {
     needs: 'engine',
     matters: ({ topology }) => !!topology.backup || topology.dtr?.replicas.length !== 1,
   },
   'dtr.data': { needs: 'engine' },
   'inventory.loss': {},
-  // Only the image check of `status` uses this fact. No plan depends on it.
+  // No plan depends on this query. Only `runbook status` uses it, to check the images.
   'inventory.sample': { matters: () => false },
   'storage.images': { matters: isStorageReadable },
   'stack.nodes': { needs: 'leader', matters: ({ topology }) => listTrackedVolumes(topology).length > 0 },
   'volume.uses': { needs: 'leader' },
   'volume.copies': { needs: 'engine', matters: mayHideLostVolume },
-  // For a service under `services:`, a member counts as a voter only if its host answers this query.
-  // A missing answer would therefore make the quorum look smaller than it is.
+  // We need this answer to count the voters of a user-defined service. Without it, the quorum would look smaller than it is.
   'os.machine': {
     matters: ({ topology, host }) => topology.services?.some(({ hosts }) => hosts.includes(host)) === true,
   },
@@ -103,8 +99,8 @@ const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
 } satisfies { readonly [fact in FactName]?: GuardingFact }
 
 /**
- * True if a query that got no answer should have got one, so that the failure is worth reporting. If no safety check uses the
- * query, only a timeout is reported here. Other errors are handled later, by the steps that need the answer.
+ * True if a failed query is worth reporting. A query that no safety check uses is reported only if it timed out.
+ * Its other errors are handled later, by the steps that need the answer.
  */
 export function isAnswerOwed({ fact, host }: FactRef, hasTimedOut: boolean, facts: Facts): boolean {
   const guarding = GUARDING_FACTS[fact]
@@ -124,8 +120,8 @@ export function checkQueriesAnswered(
 ): readonly Finding[] {
   if (unanswered.length === 0) return []
   const work = listStepsThatMayRun(plan, facts).filter(({ run }) => run.some(op => !('await' in op)))
-  // A step is skipped if its postcondition already holds. So for an irreversible step, the queries in the postcondition are
-  // safety checks too: without their answers, the step might run needlessly.
+  // Treat the postconditions of irreversible steps as safety checks too.
+  // If they go unanswered, such a step might run although its work is already done.
   const irreversible = work.filter(step => step.risk === 'irreversible' && !comesFromPlaybook(step))
   const goalKeys = irreversible.flatMap(({ goal }) => goal.map(factKey))
   const isGuarding = (query: FactRef): boolean => {
@@ -149,7 +145,7 @@ export function checkQueriesAnswered(
 const LOOK_AT_HOST = 'check the load, Docker and the storage on that host, then try again'
 const MAX_NAMED_QUERIES = 3
 
-/** Returns one warning for each host. */
+/** Warns about the queries that got no answer, with one warning per host. */
 export function warnOfUnansweredQueries(unanswered: readonly UnansweredQuery[]): readonly Finding[] {
   return [...Map.groupBy(unanswered, ({ host }) => host)].map(([host, queries]) => {
     const names = [...new Set(queries.map(({ fact }) => fact))]

@@ -35,7 +35,7 @@ export function getOperatorsUnlockKey(topology: Topology): { readonly secret: st
 
 /**
  * Returns the decrypted node key that `--force-new-cluster` needs.
- * A manager with autolock and no leader cannot print its unlock key.
+ * We decrypt the key ourselves, because a manager with autolock cannot print its unlock key while the swarm has no leader.
  */
 export function findDecryptedKeyForNewCluster(
   topology: Topology,

@@ -13,7 +13,7 @@ import { isEngineStopped, reportsNoSwarm } from './hosts.ts'
 
 interface ClusterPart {
   readonly name: string
-  /** The queries that tell whether the part exists. */
+  /** The queries that tell whether this component is installed. */
   readonly queries: readonly FactRef[]
   /** The kinds of steps that install the part. */
   readonly kinds: readonly KindName[]
@@ -32,8 +32,8 @@ function listParts(topology: Topology, facts: Facts): readonly ClusterPart[] {
 }
 
 /**
- * Finds the components, such as UCP, that the plan would install only because we failed to find out whether they already exist.
- * Returns each component together with the queries that got no usable answer.
+ * Finds components, such as UCP, that the plan would install although they may already exist.
+ * This happens when the queries about a component fail. Each component is returned with its failed queries.
  * @param skipped the hosts that were not queried, or were unreachable
  */
 export function findUnseenParts(
@@ -50,8 +50,7 @@ export function findUnseenParts(
     const index = plan.steps.findIndex(({ kind }, i) => kinds.includes(kind) && forecast[i]?.will !== 'hold')
     const install = plan.steps[index]
     const earlierWork = plan.steps.slice(0, index).filter((_, i) => forecast[i]?.will === 'run')
-    // Do not report the component if a user-defined step runs before the install.
-    // That step may make the queries work again, for example by restarting Docker.
+    // An earlier user-defined step may fix the failing queries, for example by restarting Docker. Report nothing in that case.
     if (!install || queries.length === 0 || earlierWork.some(comesFromPlaybook)) return []
     const isSeen = queries.some(query => !!facts.get(factKey(query)))
     const isStuck = forecast[index]?.will === 'depend' && earlierWork.length === 0

@@ -10,7 +10,7 @@ import type {
 import type { Facts } from '../plan/fact.ts'
 import type { DataState, Diagnosis } from './diagnosis.ts'
 
-/** Judges an endpoint. If it is down, the report always says what clients cannot do. */
+/** Reports the health of an endpoint that clients use. For an endpoint that is down, also says what clients can no longer do. */
 export function judgeEndpoint(
   endpoint: ClientEndpoint,
   facts: Facts,

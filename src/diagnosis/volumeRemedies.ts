@@ -25,8 +25,8 @@ export const startWithEmptyVolumes: Remedy = {
 }
 
 /**
- * A service is tied to a node that was removed from the playbook, and so will not come back.
- * This advice must rank above the general repairs, which would wait for that service to start.
+ * The advice for a service that is pinned to a node which was deleted from the playbook.
+ * It must rank above the general repairs, which would wait in vain for that service to start.
  */
 const startWithoutFormerNode: Remedy = {
   ...startWithEmptyVolumes,

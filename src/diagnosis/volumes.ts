@@ -59,7 +59,7 @@ export function listNodeHosts(topology: Topology): readonly HostName[] {
   return [...new Set([...managers, ...workers])]
 }
 
-/** Returns a host's copy of a volume: null if it has none, undefined if it could not tell. */
+/** Returns a host's copy of a volume. Null means that the host has no copy, and undefined means that we do not know. */
 export function findCopy(topology: Topology, facts: Facts, { name }: Volume, host: HostName) {
   const copies = lookUpAnswer(volumeCopiesQuery(topology, host), facts)
   return copies === undefined ? undefined : (copies?.find(copy => copy.name === name) ?? null)
@@ -95,8 +95,8 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
     if (host === undefined || others.length > 0) return { is: host === undefined ? 'none' : 'spread', runsOn }
     return { is: 'home', host, copy: findCopy(topology, facts, volume, host) ?? undefined, runsOn }
   }
-  // A restore that is still in progress has stopped the volume's services, but has not saved the volume's new host yet.
-  // So do not treat a restored copy as the volume's location while those services are stopped.
+  // While a restore is still in progress, its copy does not count as the volume's location yet.
+  // We recognize an unfinished restore by the services that it keeps stopped.
   const isHeld = volume.users.some(({ spec }) => uses.held.includes(spec.Name))
   const moved = isHeld ? undefined : findCopyRestoredSince(topology, facts, volume, record.since)
   const { host } = moved ?? record
@@ -129,7 +129,7 @@ export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: 
   return newest
 }
 
-/** True if this is the same Docker volume that was created at time `born`, or a replacement that a later restore has created. */
+/** True if this is the original Docker volume, or a replacement from a later restore. `born` is the original's creation time. */
 export function isOriginalCopyOrRestoredSince(copy: Copy, born: number): boolean {
   return copy.born === born || (copy.isRestored === true && copy.born > born)
 }
@@ -176,7 +176,7 @@ export function listHostsOfBackedUpVolumes(topology: Topology, facts: Facts): re
   return withKnownHost.map(({ host }) => host)
 }
 
-/** Lists the volumes without a backup whose node is unreachable or has left the playbook, and whose services are pinned to it. */
+/** Lists the volumes that have no backup and whose node is gone. Their services are pinned to that node, and so cannot start. */
 export function listVolumesLostWithNode(topology: Topology, facts: Facts, silentHosts: readonly HostName[]) {
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
   const onGoneNodes = locateVolumes(topology, facts).flatMap(located => {
@@ -198,8 +198,8 @@ export function listVolumesLostWithNode(topology: Topology, facts: Facts, silent
 }
 
 /**
- * A volume may be restored elsewhere while its node is down.
- * Warns about that node's old copy once the node is back, or is about to be removed.
+ * Warns about the old copy of a volume that was restored elsewhere while its node was down.
+ * The warning appears when that node comes back, or is about to be removed.
  */
 export function warnOfFormerCopies(topology: Topology, facts: Facts): readonly Finding[] {
   const cluster = getClusterSpec(topology)
@@ -261,10 +261,7 @@ export function listAnonymousVolumesWithData(topology: Topology, facts: Facts) {
   )
 }
 
-/**
- * Lists the anonymous volumes with data that the user probably assumes to be backed up: the playbook has a `backup` section, or
- * another volume of the same service is backed up.
- */
+/** Lists the anonymous volumes that the user probably expects to be backed up, because the playbook backs up other data. */
 export function listAnonymousDataOfBackedUpServices(topology: Topology, facts: Facts) {
   if (isAccepted(topology, ANONYMOUS_DATA)) return []
   if (topology.backup) return listAnonymousVolumesWithData(topology, facts)
