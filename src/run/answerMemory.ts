@@ -6,8 +6,8 @@ import type { Exit } from '../plan/exit.ts'
 import type { HostName, Json } from '../plan/step.ts'
 
 /**
- * How long we remember that a machine or a network share did not respond. Finding that out again would take a full timeout, so
- * this result is kept even after the other cached results are dropped.
+ * How long we remember that a machine or network share did not respond.
+ * This outlasts the other cached results, because asking again would take a full timeout.
  */
 const SILENCE_VALID_MS = 20_000
 

@@ -73,7 +73,10 @@ function findLeadingItem(word: Value | undefined): Extract<Value, { fact: FactRe
   return 'fact' in word && isItemQuery(word.fact) ? word : undefined
 }
 
-/** Nobody has seen the items of a loop over a runtime value, so none may pass for an option, or change a path in a script. */
+/**
+ * Refuses a loop item that a command would take for an option, or that would change a path in a script.
+ * These items are read during the run, so nobody has reviewed them.
+ */
 function requireHarmlessItems(command: Command, { argv, env }: CommandLine, { redact }: Runtime): void {
   const refuseItemIn = (word: Value | undefined, explain: () => string | undefined): void => {
     const item = findLeadingItem(word)
@@ -86,10 +89,7 @@ function requireHarmlessItems(command: Command, { argv, env }: CommandLine, { re
     refuseItemIn(word, () => explainHowVariableChangesPath(unwrapCommand(argv), name, env[name] ?? ''))
 }
 
-/**
- * Resolves the placeholders in a command argument, like `bindValue`. The argument may be a path that includes a host's output.
- * Throws if that output would redirect the path to an unintended place.
- */
+/** Fills in the placeholders of a command argument. Throws if a host's output would turn the argument into an unintended path. */
 export async function bindWord(word: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {
   if (typeof word === 'string' || !('join' in word)) return bindValue(word, runtime, readFact)
   const texts = await Promise.all(word.join.map(part => bindValue(part, runtime, readFact)))

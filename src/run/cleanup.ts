@@ -51,10 +51,8 @@ export class Cleanup {
   }
 
   /**
-   * When a run is resumed, finishes the `rescue` and `always` steps that were interrupted. Then resets their step groups, so that
-   * the groups run again on the hosts that have not failed.
-   * Running a group again may repeat an HTTP request or an irreversible step. If the operator has not said whether to repeat such
-   * a step, the run halts instead.
+   * On a resume, finishes the interrupted `rescue` and `always` steps, and then resets their groups to run again.
+   * Halts the run if the operator still has to decide whether to repeat an HTTP request or an irreversible step.
    * @param assumed the step that the operator has just declared done or not done, with `--assume`
    */
   async resume(assumed: StepId | undefined): Promise<void> {
@@ -66,8 +64,8 @@ export class Cleanup {
       const open = new Set(listStepsNeedingDecision(this.plan, recorder.run))
       return steps.filter(step => open.has(step)).map(({ id }) => id)
     }
-    // Match the operator's repeat-or-skip decisions to steps now. The `rescue` and `always` steps below may send further HTTP
-    // requests, and the decisions must not apply to those requests.
+    // Find the steps that the operator has chosen to repeat or skip, before the `rescue` and `always` steps run.
+    // Those steps may send new HTTP requests, which the operator has not decided about.
     const decided = new Set(listToDecide(this.plan.steps).filter(id => decisions.has(id)))
     await this.runSteps(cleanup.steps)
     if (recorder.isHalted || this.options.onlyCleansUp) return
@@ -89,10 +87,7 @@ export class Cleanup {
     else recorder.isHalted = true
   }
 
-  /**
-   * Runs the steps in plan order. Copies of one playbook step run on their hosts in parallel, unless they take a cluster member
-   * down.
-   */
+  /** Runs the steps in plan order. A step runs on all of its hosts in parallel, unless it takes a cluster member down. */
   private async runSteps(ids: readonly StepId[]): Promise<void> {
     const wanted = new Set(ids)
     const rounds: [Step, ...Step[]][] = []
@@ -119,8 +114,7 @@ export class Cleanup {
   }
 
   /**
-   * True if this `rescue` or `always` step may run now: the earlier steps of its block are done on this host, and no later step
-   * of the group is done. The second condition keeps a `rescue` step from running after the group's `always` steps.
+   * True if it is this `rescue` or `always` step's turn on its host. A `rescue` step never runs after its group's `always` steps.
    */
   private isNextInItsCleanup(step: Step): boolean {
     const isDone = ({ id }: Step): boolean => this.recorder.run.steps.get(id)?.state === 'done'

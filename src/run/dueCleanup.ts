@@ -11,9 +11,9 @@ export interface DueCleanup {
 }
 
 /**
- * A group's `always` steps must run on each host that started the group. Its `rescue` steps must run on each host that started
- * the group but did not finish it. A host such as a load balancer may have nothing but `rescue` or `always` steps in the group.
- * That host counts as having started the group as soon as any other host has.
+ * Finds the cleanup steps that must run. `always` steps run on each host that started the group.
+ * `rescue` steps run on each host that started the group but did not finish it.
+ * Some hosts, such as load balancers, have only cleanup steps. They count as started as soon as any other host has started.
  */
 export function findDueCleanup(
   plan: Plan,
@@ -21,7 +21,7 @@ export function findDueCleanup(
   isChosen: (host: HostName) => boolean = () => true,
 ): DueCleanup {
   const cleanups = Map.groupBy(
-    // A loop that has no list yet has begun no item, so there is nothing to clean up in it.
+    // Skip the steps of a loop that has not read its items yet. Such a loop has nothing to clean up.
     plan.steps.filter(step => step.cleanup && !isTemplate(step)),
     ({ cleanup }) => cleanup?.group ?? '',
   )

@@ -12,7 +12,7 @@ type OutputLines = readonly string[]
 
 export type Failure =
   /**
-   * A step failure that no command caused. `refused` is set if the step certainly changed nothing.
+   * A step has failed for a reason other than a failed command. `refused` is set if the step certainly changed nothing.
    * - 'unreachable': the host could not be reached
    * - 'unobservable': the host's state could not be read
    * - 'interrupted': runbook itself could not continue, for example because a secret is missing
@@ -146,8 +146,8 @@ export type Event = { readonly at: string } & (
    */
   | { readonly kind: 'steps-reopened'; readonly steps: readonly StepId[]; readonly kept?: readonly StepId[] }
   /**
-   * A loop has read its list of `items` during the run. `steps` is the loop's body, which is copied for each item. `finished`
-   * lists the copies that an earlier run has already finished, and that `runbook resume --edited` does not repeat.
+   * A loop has read its list of `items` during the run. `steps` is the loop's body, which is copied for each item.
+   * `finished` lists the copies that `runbook resume --edited` skips, because an earlier run has finished them.
    */
   | {
       readonly kind: 'items-listed'
@@ -163,7 +163,10 @@ export type Event = { readonly at: string } & (
       readonly op: number
       readonly host: HostName
       readonly shown: string
-      /** Number of times this command has already run and exited with the code that asks for a retry with fresh input values. */
+      /**
+       * Number of times this command has already been rerun.
+       * A command can ask for a rerun with fresh input through its exit code.
+       */
       readonly repeat?: number
     }
   | {

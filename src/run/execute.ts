@@ -97,8 +97,8 @@ function listHostsInDoubt({ steps }: Plan, run: Run): readonly HostName[] {
 }
 
 /**
- * Lists the hosts that may have forgotten this run's commands, for example after a reboot, according to an earlier resume. That
- * resume replaced the hosts' locks, so the locks no longer show the problem and we read it from the journal.
+ * Lists the hosts that may have forgotten which commands they ran, for example after a reboot.
+ * We read this from the journal, because an earlier resume has replaced the locks that showed the problem.
  */
 function listForgetfulHosts(past: readonly Event[]): ReadonlySet<HostName> {
   return new Set(

@@ -37,7 +37,8 @@ export function compareRunWithPlan(
     if (event.kind !== 'op-started') continue
     const { step, op, host, shown } = event
     const key = effectKey({ step, op, host, shown })
-    // A resumed run logs an interrupted command again, but only reattaches to it. So the same attempt number is not a repeat.
+    // A command counts as repeated only if it runs as a new job.
+    // A resume logs an interrupted command again, but just reattaches to it.
     const job = JSON.stringify([key, attempts.get(step), event.repeat])
     if (begun.has(key) && !jobs.has(job)) repeated += 1
     jobs.add(job)

@@ -23,8 +23,8 @@ export interface StepRun {
    */
   readonly sent?: true
   /**
-   * For a step that was sent in a multi-step job: the job's previous step, as 'id.attempt'. For the job's first step, this is the
-   * job's name instead. Cleared once the host reports on this step.
+   * The step that precedes this step in a multi-step job, as 'id.attempt'. The job's first step has the job's name here.
+   * Cleared once the host reports on this step.
    */
   readonly previousInSequence?: string
   /** Set when the step's group starts over, after a retry or a resume. Cleared when the step starts again. */
@@ -195,8 +195,8 @@ function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
 }
 
 /**
- * Adds the steps for the items that a loop has just read. If the loop's group has started over, all earlier items keep their attempt
- * counts, even those that have left the list. Otherwise an item that returns would reuse a job's name, and the host would not run it.
+ * Adds the steps for the items that a loop has just read. Items from an earlier pass keep their attempt counts, even if they have
+ * left the list. If such an item returned with a fresh count, it would reuse a job name and the host would not run it.
  */
 function addItems(run: Run, event: EventOfKind<'items-listed'>, steps: StepMap): Run {
   const { reopened } = getStepAndAssertState(run, event.step, event, ['waiting'])
@@ -279,8 +279,7 @@ function resetStepThatHostNeverStarted(queuedStep: StepRun): StepRun {
   const { sent: _wasSentInSequence, previousInSequence: _positionInSequence, ...step } = queuedStep
   const didResumePresumeAnAttempt = step.state === 'in-doubt'
   if (!didResumePresumeAnAttempt) return step
-  // The resume counted an attempt that never happened, so take it back. Job names contain the attempt number, so the next attempt
-  // will reuse the same job names.
+  // The last attempt never started, so do not count it. The next attempt will then reuse the same job names.
   const realAttempts = step.attempt - 1
   const mayHaveChangedHost = realAttempts > 0
   return { ...NOT_STARTED, attempt: realAttempts, touched: mayHaveChangedHost }
@@ -329,8 +328,8 @@ function advanceStep(
     }
     case 'answered': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
-      // If the operator answers "no", leave the prompt unfinished, so that a resumed run asks again. Do the same for "skip", so
-      // that a resumed run never goes on to the commands of a skipped step.
+      // A prompt that was answered with "no" or "skip" stays unfinished.
+      // A resumed run then asks again, and never runs the step's commands without consent.
       return event.answer === false || event.answer === 'skip'
         ? step
         : { ...step, ended: [...step.ended, event.op] }
@@ -396,7 +395,10 @@ function keepOnlySettledProgress(step: StepRun, succeededOps: readonly number[] 
   }
 }
 
-/** The `help` text of a step that was cancelled because the user stopped the run. Nothing else in a journal marks such a step. */
+/**
+ * The `help` text of a step that was cancelled because the user stopped the run.
+ * We recognize such steps in a journal by this text.
+ */
 export const STOP_HELP = 'resume'
 
 /** True if the step did not really fail, but was cancelled because the user stopped the run. */

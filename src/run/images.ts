@@ -37,8 +37,8 @@ export interface CopyResult {
   /** Tags that were not overwritten, because the target registry has a newer image under the same tag. */
   readonly kept?: readonly string[]
   /**
-   * When copying back to the old registry: the images that were skipped, because someone deleted them from the old registry after
-   * the migration. Uses the old registry's repository names.
+   * Images that were not copied back to the old registry, because someone deleted them there after the migration.
+   * Uses the old registry's repository names.
    */
   readonly dropped?: readonly string[]
   /**
@@ -158,8 +158,8 @@ export function groupByReason(images: readonly SkippedImage[]): readonly Skipped
 }
 
 /**
- * Lists the images that were not copied but do not count as failures, such as untagged images that are incomplete in the source
- * registry. Omits images whose problem is already reported in `stranded`.
+ * Lists the skipped images that do not count as failures, such as incomplete untagged images.
+ * Leaves out problems that are already reported for another image.
  */
 export function listIncompleteExtras({ left = [], stranded = [] }: CopyResult): readonly SkippedImage[] {
   const reasons = new Set(stranded.map(({ why }) => why))
@@ -167,8 +167,8 @@ export function listIncompleteExtras({ left = [], stranded = [] }: CopyResult): 
 }
 
 /**
- * Returns an error message and advice if an image copy has failed. If clients are about to move to the target registry
- * (`isSwitch`), the copy also fails if it omits a pullable image that `--except` does not list.
+ * Returns an error message and advice if an image copy has failed.
+ * @param isSwitch true if clients are about to move to the target registry. Every pullable image must then have been copied.
  */
 export function findCopyFailure(
   { failed, conflicts = [], broken, compared, copied, kept = [], stranded = [] }: CopyResult,

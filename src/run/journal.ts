@@ -66,8 +66,8 @@ export function openJournal(path: string, past?: JournalContents, defersSync = f
   const file = openBufferedFile(path, past?.bytes)
   let lastSum = past?.last ?? GENESIS
   /**
-   * For each host, the steps that it is currently running as one job. Their events need no fsync, because an event that lists all
-   * of these steps was synced before the job was sent.
+   * The steps of the multi-step job that each host is running.
+   * Their events need no fsync, because the list of steps was synced before the job was sent.
    */
   const sequencedSteps = new Map<HostName, ReadonlySet<StepId>>()
   const isSequenced = (event: Event): boolean =>

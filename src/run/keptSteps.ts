@@ -10,8 +10,8 @@ import type { Run } from './fold.ts'
 import { hasFinishedRequest } from './sentRequests.ts'
 
 /**
- * True for an irreversible step inside a group with `rescue` or `always`. The `rescue` and `always` steps themselves do not
- * count, because they are meant to run in every attempt of the group.
+ * True for an irreversible step in the body of a group.
+ * `rescue` and `always` steps do not count, because they are meant to run in every attempt of the group.
  */
 export const isIrreversibleInGroup = (step: Step): boolean =>
   isPlaybookAction(step) && step.risk === 'irreversible' && step.within !== undefined && !step.cleanup
@@ -22,8 +22,8 @@ function hasFinishedIrreversibleWork(step: Step, { steps }: Run): boolean {
 }
 
 /**
- * True if an irreversible step started but did not finish in the current attempt of its group. The state 'waiting' proves nothing
- * here, because a resume resets failed steps to it. Only `reopened` shows that the group has started over since.
+ * True if an irreversible step started but did not finish in the current attempt of its group.
+ * A resume resets failed steps to 'waiting', so we use `reopened` to tell whether the group has started over.
  */
 function hasUnfinishedIrreversibleWork(step: Step, { steps }: Run): boolean {
   const { state, touched, reopened } = steps.get(step.id) ?? {}
@@ -32,8 +32,8 @@ function hasUnfinishedIrreversibleWork(step: Step, { steps }: Run): boolean {
 }
 
 /**
- * Returns a function that tells whether `step` prepares for the irreversible step `final` in the same group, in the way that
- * making a copy prepares for deleting the original.
+ * Returns a function that tells whether `step` prepares for the irreversible step `final`.
+ * For example, making a copy prepares for deleting the original.
  */
 function createPreparationTest(plan: Plan): (step: Step, final: Step) => boolean {
   const places = new Set(plan.steps.map(step => `${stepIdWithoutHost(step)}@${step.host}`))
@@ -41,14 +41,14 @@ function createPreparationTest(plan: Plan): (step: Step, final: Step) => boolean
   return (step, final) => {
     const isAround = (group = ''): boolean => final.within?.includes(group) === true
     if (!step.within?.some(isAround) || isAround(step.cleanup?.group)) return false
-    // If both hosts run both steps, each host prepares for its own irreversible step, and not for the other host's.
+    // If both steps run on both hosts, each host prepares only for its own irreversible step.
     return step.host === final.host || !alsoRunsOn(step, final) || !alsoRunsOn(final, step)
   }
 }
 
 /**
- * In the step groups that have to start over, lists the irreversible steps that started but did not finish. A step is listed only
- * if an earlier step of its group has made a change in preparation for it.
+ * Lists the irreversible steps that were left half done in groups that must start over.
+ * Only steps that rely on an earlier change count, such as deleting data after it was copied.
  */
 function listHalfDoneSteps(plan: Plan, run: Run): readonly Step[] {
   const repeat = new Set(run.cleanup?.repeat)
@@ -76,9 +76,9 @@ export function listStepsNeedingDecision(plan: Plan, run: Run): readonly Step[] 
 }
 
 /**
- * Lists the finished steps to skip when a step group starts over: the irreversible steps, and the steps before them. The steps
- * before a failed irreversible step are listed too. For example, if a group copies data and then deletes the original, repeating
- * the first step could overwrite the only remaining copy.
+ * Lists the steps to skip when a group starts over: finished irreversible steps, and the steps that prepared for any irreversible
+ * step. For example, a group may copy data and then delete the original.
+ * Repeating the copy could overwrite the only remaining data.
  * @param decisions the operator's choice for each step: true to skip the step, false to repeat it
  */
 export function listStepsUpToIrreversible(

@@ -28,7 +28,7 @@ export async function findUnregisteredValue(
   const lacking = queries.find(query => {
     const reason = failureReasons.get(factKey(query))
     if (reason === undefined || !completed.has(factKey(query))) return false
-    // If the query's result is secret, its error message is hidden too. So we assume that any failure means "never saved".
+    // A query that returns a secret has its error message hidden. So assume that it failed because the output was never saved.
     return reason.includes(NOT_REGISTERED) || runtime.facts.get(query.fact)?.secret === true
   })
   return lacking && getRegisteredName(getArgv(lacking))

@@ -44,7 +44,7 @@ export interface SuspendedFreeze {
 export interface HostLock {
   readonly host: HostName
   readonly fence: Fence
-  /** The change freeze that this run suspends, and restores when it releases the host. */
+  /** The change freeze that this run has suspended. The freeze is restored when the run releases the host. */
   readonly suspendedFreeze: SuspendedFreeze | undefined
 }
 
@@ -115,8 +115,8 @@ export async function endOwnLocks(
       try {
         const status = await sendLeaseRequest(host, sessions, { verb: 'end', epoch, nonce, record, audit })
         if (status.isInMemory) onInMemory?.(host)
-        // If the host has a newer lock, another run normally took the lock from us. But if our release request was resent, its
-        // first copy may have released the lock properly before the other run took it.
+        // Check whether we released the lock or lost it. A newer lock normally means that another run took the lock from us.
+        // But if our release request was sent twice, the first request may have released the lock in time.
         const wasEndedByUs = status.epoch === epoch ? status.ended === record : status.again === true
         if (status.writeError !== undefined) unreleasedHosts.push(host)
         else if (!wasEndedByUs) lost.push(host)

@@ -32,10 +32,7 @@ export interface Holder {
   readonly ttlSeconds?: number
   /** Operations that are allowed during the change freeze. */
   readonly allows?: readonly string[]
-  /**
-   * Set if this run has temporarily replaced a change freeze. Holds the freeze and its remaining duration, to restore it
-   * afterwards.
-   */
+  /** The change freeze that this run has suspended, with its remaining duration. The freeze is restored after the run. */
   readonly frozen?: Holder
 }
 
@@ -43,10 +40,7 @@ export interface Holder {
 export interface LeaseEnding {
   /** Why the lock ended. 'left': the run stopped unfinished. 'withdrawn': the run could not lock all its hosts. */
   readonly how: 'released' | 'left' | 'broken' | 'withdrawn'
-  /**
-   * Set if the lock that has ended had displaced an unfinished run or a change freeze. That earlier holder now has the lock
-   * again.
-   */
+  /** The previous holder, which gets the lock back. This is either an unfinished run or a change freeze. */
   readonly before?: Holder
   readonly at: string
   readonly who: string
@@ -65,8 +59,8 @@ export interface HostLease {
   /** Remaining duration of a time-limited freeze. */
   readonly leftSeconds?: number
   /**
-   * Set if another process has briefly taken and released the lock since `holder` had it. `ageSeconds` then describes that other
-   * process, so we cannot tell whether the host has rebooted since `holder` stopped.
+   * Set if another process has briefly held the lock after the original holder.
+   * The lock's age then belongs to that other process, so we cannot use it to detect a reboot.
    */
   readonly since?: true
 }
@@ -104,10 +98,7 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
 
 const NO_RUN = { run: '', plan: '', name: '' }
 const NOBODY = { who: 'unknown', from: 'unknown', since: 'an unknown time', process: { table: '', pid: 0 } }
-/**
- * Setting `since` makes the unlock command write a new lock file. Just marking the unreadable lock as ended would not free the
- * host.
- */
+/** Makes the unlock command write a new lock file. An unreadable lock cannot be released by just marking it as ended. */
 const NEEDS_NEW_LEASE_TO_UNLOCK = { since: true } as const
 
 /** Reports an unreadable lock as a change freeze, so that the host refuses changes until a person ends the freeze. */

@@ -11,7 +11,10 @@ import type { Recorder } from './recorder.ts'
 import { createHostQueryReader, type StepContext, StepFailed, toFailure } from './stepContext.ts'
 import { readChecksIntoCache } from './waitFor.ts'
 
-/** @param first the first step of the loop's body on one host. If the list cannot be used, this step is recorded as failed. */
+/**
+ * Reads a loop's items, and writes them to the journal.
+ * @param first the loop's first step on one host. If the items cannot be used, this step is recorded as failed.
+ */
 export async function listItems(first: Step, recorder: Recorder, context: StepContext): Promise<void> {
   const { plan, run, record } = recorder
   const continues = first.loop?.repeats ? undefined : plan.continues
@@ -29,7 +32,10 @@ export async function listItems(first: Step, recorder: Recorder, context: StepCo
   }
 }
 
-/** @param kept the loop's items as JSON, if an earlier run has already read them. The host is then not asked again. */
+/**
+ * Reads a loop's items from the host.
+ * @param kept the items as JSON, if an earlier run has already read them. The host is then not asked again.
+ */
 async function readItems({ loop, host }: Step, kept: string | undefined, context: StepContext) {
   if (loop === undefined) return []
   const { over, list, skipIf, maxItems } = loop

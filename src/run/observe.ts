@@ -136,7 +136,7 @@ export async function readFactsFromHosts(
     completed,
     timedOut,
     ...(outputs.size > 0 && { outputs }),
-    // A nested query, which supplies another query's argument, may have failed on a host that is not in `byHost`.
+    // Include the unreachable hosts that are not in `byHost`. A nested query may have contacted other hosts.
     unreachable: pickInKeyOrder([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
   }
 }
@@ -279,9 +279,7 @@ function describeFailedQuery(exit: Exit | undefined, { redact }: Runtime): strin
     : `the query exited with code ${exit.code} (${lastLine})`
 }
 
-/**
- * Throws an error. Passed as the callback that reads a value from a host, in places where a command must not need such a value.
- */
+/** Always throws. Used as the callback that reads a value from a host, for commands that must not need such a value. */
 export const rejectLateFact = (ref: FactRef): never => {
   throw new Error(`a host query must not depend on the result of another query (${ref.fact})`)
 }

@@ -78,8 +78,8 @@ function listUntouchedSteps({ steps, log }: RecalledSequence, run: Run): readonl
 }
 
 /**
- * An interrupted run may have sent steps to a host without hearing back. Reads the hosts' logs, and returns the run's state with
- * the steps that changed nothing reset to "not started".
+ * Marks steps as "not started" if they were sent to a host but changed nothing there.
+ * An interrupted run may not have heard back from its hosts, so this reads the hosts' logs.
  */
 export async function withoutUnreachedSteps(
   plan: Plan,

@@ -108,7 +108,7 @@ function trackRemoteCopies(
   isNew: boolean,
 ) {
   const positions = new Map<string, UploadPosition>()
-  /** Files whose copy on the host has an unexpected size and must be compared before the next upload. */
+  /** Files whose copy on the host has an unexpected size. Their content must be compared before the next upload. */
   const mismatched = new Set<string>()
   let failures = 0
   const pendingChunks = (): readonly Chunk[] =>

@@ -104,10 +104,9 @@ async function resolveRequest(
 }
 
 /**
- * Returns true if an earlier run may already have sent this HTTP request. The journal is not proof enough, because a run can be
- * resumed from a copy of the journal that lacks the last few seconds.
- * So before sending, we run a job on the step's host that prints a random id. The host checks our lock and never runs a job
- * twice, so a different id in the output means that an earlier run got this far.
+ * True if an earlier run may already have sent this HTTP request. We cannot rely on the journal, because a copy of the journal
+ * may lack the last few seconds. So before sending, we have the host run a job that prints a random id. A host never runs the
+ * same job twice, so getting a different id back means that an earlier run got this far.
  */
 async function hasEarlierRunClaimed(host: HostName, job: string, context: StepContext): Promise<boolean> {
   const stamp = randomUUID()
@@ -156,8 +155,8 @@ function judgeResult(request: HttpRequest, result: RequestResult, mask: (text: s
 }
 
 /**
- * If the request's URL is a secret, hides its host name, path and query in `text`. Normal masking finds just the whole URL, but
- * error messages name the server, and responses often repeat the path.
+ * Hides the parts of a secret URL in `text`.
+ * Normal masking finds only the whole URL, but error messages and responses often contain just the host name or the path.
  */
 function hideSecretUrl(text: string, request: HttpRequest, url: string): string {
   const parsed = beginsWithSecret(request.url) ? URL.parse(url) : null

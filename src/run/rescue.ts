@@ -31,8 +31,8 @@ export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Fai
   for (const step of members.filter(one => one.cleanup && hasNotBegun(one))) {
     const { id, host, cleanup } = step
     const guarded = bodies.get(cleanup?.group) ?? []
-    // A host such as a load balancer may have nothing but `rescue` or `always` steps in the group. For such a host, look at the
-    // group's steps on all other hosts.
+    // Some hosts, such as load balancers, have only `rescue` or `always` steps in the group.
+    // Whether those steps must run depends on how far the other hosts got.
     const own = guarded.some(one => one.host === host) ? guarded.filter(one => one.host === host) : guarded
     if (!own.some(one => lost.has(one))) continue
     const hasBegun = own.some(one => one === failed || !lost.has(one))
@@ -44,8 +44,8 @@ export function planRescue({ steps }: Plan, run: Run, failed: Step, failure: Fai
 }
 
 /**
- * Returns the failed step and the group's steps that can no longer run. These are the remaining steps on the failed host, and on
- * any host that waits for work which it does not do itself. For example, in a switchover the standby waits for the primary.
+ * Returns the failed step, and the group's steps that can no longer run because of it. Steps on other hosts can be affected too.
+ * For example, in a switchover the standby waits for the primary.
  */
 function listStepsCutOff(open: readonly Step[], body: readonly Step[], failed: Step): ReadonlySet<Step> {
   const places = new Set(body.map(step => `${getWork(step)} ${step.host}`))
@@ -60,8 +60,8 @@ function listStepsCutOff(open: readonly Step[], body: readonly Step[], failed: S
 }
 
 /**
- * True if the run is still handling a failure in a group with `continueAfterRescue`, so that some steps have yet to be skipped or
- * run. Steps that a resume will repeat anyway do not count.
+ * True if the run has not finished handling a failure in a group with `continueAfterRescue`.
+ * Steps that a resume will repeat anyway are ignored.
  */
 export function hasOpenRescue({ detours, steps, cleanup }: Run): boolean {
   const cleanedUp = new Set(cleanup?.repeat)

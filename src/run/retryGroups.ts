@@ -16,8 +16,8 @@ function isRepeatable({ risk, during, lane, interrupts, run }: Step): boolean {
 }
 
 /**
- * Lists the steps to repeat when a group is retried on the host where the step `last` has failed. The retry starts at the group's
- * first step, or just after the latest step that must not be repeated.
+ * Lists the steps to repeat when a group is retried after the step `last` has failed.
+ * If the group has steps that must not be repeated, the retry starts after the last such step.
  */
 function listStepsToRepeat({ steps }: Plan, last: Step, { group }: RetryGroup): readonly Step[] {
   const members = steps

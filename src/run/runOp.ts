@@ -28,15 +28,15 @@ export interface OpPosition {
    * True if an interrupted run already started this command. We then wait for the command's result instead of starting it again.
    */
   readonly wasInterrupted: boolean
-  /** True if the host started this command in a multi-step job, and that job ended first. We just wait for the result. */
+  /** True if a multi-step job has already started this command on the host. We then just wait for the result. */
   readonly isHandedOver?: boolean
   /**
    * True if a command from an interrupted run may be sent again. If the host did start the command, it will not start it twice.
    */
   readonly mayResend?: boolean
   /**
-   * Number of times the command was rerun because its exit code asked for fresh input values. The number is part of the job's
-   * name, so a resumed run counts from 0 again and gets the stored results of the earlier jobs.
+   * Number of reruns that the command has asked for through its exit code. This number is part of the job's name.
+   * A resumed run counts from 0 again, and so gets the stored results of the earlier jobs.
    */
   readonly repeat?: number
 }
@@ -194,8 +194,7 @@ async function runEffect(
       ...(exit.aborted && { aborted: true }),
       ...(exit.gone && { gone: exit.gone }),
     }
-    // If the operator has just aborted the command, fail instead of retrying. If the abort happened before this resume, a retry
-    // is fine.
+    // Do not retry a command that the operator has just aborted. An abort from before this resume does not prevent a retry.
     if (exit.aborted && !(position.wasInterrupted && exit.atOnce)) throw new StepFailed(doubt)
     return doubt
   }

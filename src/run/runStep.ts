@@ -23,11 +23,12 @@ import {
 } from './waitFor.ts'
 import type { FactCache } from './factCache.ts'
 
-/** How long to wait for a step's checks to pass after an interrupted command, if we expect that nothing will make them pass. */
+/** How long to wait for a step's checks after an interrupted command, when they are unlikely to pass. */
 const SHORT_WAIT_SECONDS = 30
 
 /**
- * If a step's checks already pass, a resumed run waits for its interrupted command only if the command's timeout exceeds this.
+ * Commands with a longer timeout than this may still be running after an interruption.
+ * A resumed run waits for such a command even if the step's checks already pass.
  */
 const SHORT_COMMAND_SECONDS = 30
 
@@ -78,7 +79,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     }
     const hasEffects = filterEffectOps(step, ended).length > 0
     const isMidStep = open !== undefined || hasEffects
-    // Save round trips by sending extra queries along: the checks of later steps or, for an interrupted step, its preconditions.
+    // Send along the queries that we will need next, to save round trips.
     const prefetchOnResume = context.continued.size > 0 ? step.requires : []
     const prefetch = isMidStep ? prefetchOnResume : context.listChecksToPrefetch(step)
     const { onlyFor } = step
@@ -147,7 +148,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
 
 /** True if an interrupted step must start over, because `rescue` or `always` steps have undone the work that it had begun. */
 function mustRestartAfterCleanup({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): boolean {
-  // Always restart a backup upload. It cannot still be running in the background, and its data predates the cleanup.
+  // Always restart a backup upload. An upload does not outlive its run, and its data is outdated after the cleanup.
   if (reopened && run.some(op => 'capture' in op)) return true
   const needsFirstOps = goal.length === 0 || run.some(isWait)
   return reopened === true && open === undefined && inDoubt === 'repeat' && needsFirstOps
@@ -191,7 +192,7 @@ function appendReason(message: string, reason: string | undefined): string {
   return reason === undefined ? message : `${message}: ${reason}`
 }
 
-/** True if `error` says that the interrupted operation has definitely failed, or that the host is unreachable. */
+/** True if there is no point in waiting for the interrupted operation: it has failed, or its host is unreachable. */
 function hasOpEnded(error: unknown, interruptedOp: number | undefined): boolean {
   if (!(error instanceof StepFailed)) return error instanceof Unreachable
   return 'op' in error.failure && error.failure.op === interruptedOp && error.failure.why !== 'in-doubt'
@@ -209,7 +210,7 @@ function isLongCommand(op: Op | undefined): boolean {
 type StepProgress = Pick<StepRun, 'attempt' | 'ended' | 'open'> & {
   /** True if an operation from an interrupted run may be sent again, in case the host never received it. */
   readonly mayResend?: boolean
-  /** True if the host started the operation `open` in a multi-step job, and was still running it when that job ended. */
+  /** True if a multi-step job started the operation `open`, and the host is still running that operation. */
   readonly isHandedOver?: boolean
   /** Set if this attempt has already failed on the host, in a multi-step job. */
   readonly failure?: Failure | undefined
@@ -246,7 +247,7 @@ async function runAttempts(
       if (progress.failure && attempt === progress.attempt) throw new StepFailed(progress.failure)
       const current = { ...progress, attempt, ended, open }
       const { unknownOutcome, unmetGoal } = await runStepAttempt(step, current, context)
-      // The step is done if all its commands succeeded. If a command's result is unknown, passing checks are accepted instead.
+      // The step is done if its commands succeeded. When their outcome is unknown, the step's checks decide.
       if (!unknownOutcome || (step.goal.length > 0 && !unmetGoal)) return
       if (step.inDoubt === 'ask' || starts >= MAX_STARTS) throw new StepFailed(unknownOutcome)
       // If the success checks could not be read, fail instead of retrying, because the step may have succeeded.
@@ -338,9 +339,9 @@ function addStillRunningNote(
 }
 
 /**
- * Returns how long to wait for a step's checks to pass. If a command's outcome is unknown, the wait is shorter in three cases:
- * - The command has ended or was short, and the step's next change was never sent. The step has to be repeated anyway.
- * - The command was killed, and a precondition would have detected any work that it left running.
+ * Returns how long to wait for a step's checks to pass. The wait is shorter after an interruption, in three cases:
+ * - The step was left half done, and has to be repeated anyway.
+ * - The command was killed, and is known to have left nothing running.
  * - The host has rebooted, so we wait just long enough for its services to start.
  */
 function chooseSecondsToWaitForGoal(step: Step, interruption: InDoubtFailure | undefined): number {
@@ -360,7 +361,7 @@ function findSecondsLeftToBoot({ gone }: InDoubtFailure): number | undefined {
   return Math.max(SHORT_WAIT_SECONDS, SELF_RECOVERY_SECONDS - gone.upSeconds)
 }
 
-/** True for a step such as a cluster-wide upgrade, which may go on after its host has rebooted and must not be started twice. */
+/** True if the step's work may continue on other hosts after its own host has rebooted, as in a cluster-wide upgrade. */
 function mayIrreversibleWorkGoOnElsewhere({ risk, goal, requires }: Step, { host }: InDoubtFailure): boolean {
   const changesOtherHosts = goal.some(check => check.host !== host)
   return risk === 'irreversible' && changesOtherHosts && !requires.some(isAwaitedPrecondition)
@@ -411,7 +412,9 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /** The checks that the step waited for just before the interrupted command. The command is resent only if they still pass. */
+  /**
+   * The conditions that the step waited for before the interrupted command. They must still hold before the command is resent.
+   */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue

@@ -80,7 +80,7 @@ export interface Runtime {
    * that could not be resolved.
    */
   readonly maskSecretsAndListUnreadable?: (references: readonly string[]) => Promise<readonly string[]>
-  /** True if a step whose command ended with these lines may succeed a moment later. */
+  /** True if a failed command's last lines of output show a temporary error, so that a retry may succeed. */
   readonly isTransientError?: (step: Step, lastLines: readonly string[]) => boolean
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */
   readonly openStore?: (store: StoreAddress, sessions: Sessions, watcher?: StoreWatcher) => Store

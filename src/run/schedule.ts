@@ -41,8 +41,8 @@ export function sortByCriticalPath(steps: readonly Step[]): readonly Step[] {
 /** Tracks the steps with an unknown outcome, which may still be running on their hosts. */
 export interface InDoubtTracker {
   /**
-   * Returns the interrupted steps that may still be running and could conflict with `step`. One conflict is enough to block
-   * `step`, so for speed we return at most one step per host, plus all steps that can block other hosts.
+   * Lists the interrupted steps that may still be running and could conflict with `step`.
+   * For speed, the list may be incomplete, because one conflict is enough to block `step`.
    */
   listPossibleConflicts(step: Step): readonly Step[]
   resolve(step: Step): void
@@ -105,10 +105,8 @@ export function trackStepsInDoubt(steps: Iterable<Step>, waiting: ReadonlyMap<St
 }
 
 /**
- * A host was running several steps as one job, and `unfinishedStep` did not finish. Returns the job's later steps that can safely
- * be started again.
- * - If `unfinishedStep` has no checks, the host cannot have skipped it. So no later step has started, and all are returned.
- * - If it has checks, the host may have skipped it and run later steps. So only the steps that are safe to repeat are returned.
+ * After a multi-step job was interrupted at `unfinishedStep`, returns the job's later steps that are safe to start again.
+ * A host may skip a step that has checks, so the later steps may already have run. Only idempotent steps are safe in that case.
  */
 export function findLaterSequenceStepsSafeToRestart(
   unfinishedStep: Step,
@@ -180,7 +178,7 @@ export function findQuorumThatStepWouldBreak(
 ): HeldStep | undefined {
   if (isGoalKnownToHold(step, cache)) return undefined
   const outagesOfActiveSteps = activeSteps.flatMap(other => other.during)
-  // The operator can allow steps to break a quorum (`mayBreak`). Even then, wait while another step has a cluster member down.
+  // Even if the operator allows a loss of quorum (`mayBreak`), only one step at a time may take cluster members down.
   const isOnlyOutage = outagesOfActiveSteps.length === 0
   const isLossAccepted = ({ mayBreak }: Quorum): boolean => mayBreak !== undefined && isOnlyOutage
   const brokenQuorums = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, cache.latest())

@@ -31,9 +31,7 @@ export class Scheduler {
   private readonly running = new Map<StepId, { readonly step: Step; readonly ended: Promise<void> }>()
   /** Interrupted steps, which may still be running on their hosts and therefore block other steps. */
   private readonly inDoubt: InDoubtTracker
-  /**
-   * When a host fails, its remaining steps are cancelled. Maps each surviving step to its dependencies minus the cancelled steps.
-   */
+  /** The dependencies of each step, without the steps that were cancelled because their host failed. */
   private readonly reducedNeeds = new Map<StepId, readonly StepId[]>()
   private readonly sequencer: Sequencer
   private readonly retrier: GroupRetrier
@@ -147,7 +145,8 @@ export class Scheduler {
     const held: HeldStep[] = []
     for (const step of this.waiting.values()) {
       if (options.signal.aborted || recorder.isHalted || running.size >= options.width) break
-      // A loop's first step stays in `waiting` while the loop reads its list, and also if reading fails. Do not start it again.
+      // Do not start a loop's first step twice.
+      // It stays in `waiting` while the loop reads its items, and after that read has failed.
       if (this.sequencer.isInFlight(step.id) || running.has(step.id)) continue
       const before = recorder.run.steps.get(step.id)
       const needs = this.reducedNeeds.get(step.id) ?? step.needs
@@ -194,7 +193,7 @@ export class Scheduler {
     if (isTemplate(step)) return listItems(step, this.recorder, this.context)
     this.waiting.delete(step.id)
     this.inDoubt.resolve(step)
-    // If `sent` is still set, the step was sent in a multi-step job, and a reboot left that job's log incomplete.
+    // If a reboot has left a multi-step job's log incomplete, assume that the host has started this step.
     const progress = before.sent ? presumeHostStartedQueuedStep(before) : before
     await (step.retryGroups ? this.retrier.run(step) : runStep(step, progress, this.context))
     if (this.recorder.run.steps.get(step.id)?.failure?.why === 'exit')

@@ -6,8 +6,8 @@ import type { Runtime } from './runtime.ts'
 import { isItemQuery, isTemplate } from '../plan/itemValues.ts'
 
 /**
- * Selects consecutive steps, starting with `first`, to send to a host as one job. Returns [] if `first` cannot run that way.
- * The selection ends before a step that waits for another host, or whose failure would trigger other `rescue` or `always` steps.
+ * Selects consecutive steps, starting with `first`, to send to a host as one job. Returns [] if `first` must run separately.
+ * The steps of a job must not wait for other hosts, and must all have the same `rescue` and `always` steps.
  */
 export function selectSequence(
   first: Step,

@@ -22,10 +22,7 @@ export function hasFailedRequest(step: Step, { steps }: Run): boolean {
   return sendsOnce(step) && hasEnded
 }
 
-/**
- * True if the step has sent its HTTP request. Remains true if the step's group starts over and the operator chooses not to
- * resend.
- */
+/** True if the step has sent its HTTP request, including in an earlier attempt that the operator has chosen not to repeat. */
 export const hasSentRequest = (step: Step, run: Run): boolean =>
   hasFinishedRequest(step, run) ||
   hasFailedRequest(step, run) ||

@@ -78,8 +78,8 @@ export async function runSequence(
     record({ kind: 'step-failed', step: stopped.id, failure: toFailure(error, stopped) })
   else if (hasStarted) {
     const { attempt = 0, ended = [], open } = recorder.run.steps.get(stopped.id) ?? {}
-    // Wait for the unfinished operation if it is still running, or if the host's log may be incomplete. Otherwise it is safe to
-    // resend under the same job name, because the host never starts a job twice.
+    // Wait for the unfinished operation if it may still be running.
+    // In all other cases, it is safe to resend the operation, because the host never starts the same job twice.
     const isAwaited = open !== undefined && (isUncertain || halt?.at === 'running')
     const progress = { attempt, ended, ...(isAwaited && { open, isHandedOver: !isUncertain }) }
     await finishAndRecordStep(stopped, { ...progress, failure: tracker.failure }, context)

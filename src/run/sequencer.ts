@@ -7,8 +7,8 @@ import type { ExecuteOptions, StepContext } from './stepContext.ts'
 
 const MAX_STEPS = 256
 /**
- * When a slow step ends a multi-step job, the job's later steps have to be sent again. To limit that waste, the size of the
- * host's next job is capped at `GROWTH` times the number of steps that the last job reached.
+ * A host's next job may have at most this many times as many steps as its last job reached.
+ * This limits the waste when a slow step ends a job early, because the remaining steps must then be sent again.
  */
 const GROWTH = 8
 

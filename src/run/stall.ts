@@ -78,8 +78,8 @@ export async function withStallLimit(
 }
 
 /**
- * Rethrows an upload error as a definite failure, even if the upload may have succeeded. With an unknown outcome, the `always`
- * steps that restart the application would not run. This is safe, because an upload can always be repeated.
+ * Rethrows an upload error as a definite failure, so that the `always` steps run and restart the application.
+ * The upload may in fact have succeeded, but repeating an upload is always safe.
  */
 export function throwWithoutDoubt(error: unknown): never {
   const mayLeaveDoubt = error instanceof Unreachable || (error instanceof StoreError && error.mayBeDone)

@@ -28,7 +28,10 @@ export interface StepContext {
   /** Records an event. @throws if the run was aborted, for example because the journal cannot be written */
   readonly record: (event: UntimedEvent) => void
   readonly findAnswer: (step: StepId) => Extract<Event, { kind: 'answered' }> | undefined
-  /** True if the run goes on after this `rescue` step. It then fails if it lacks a value, instead of being skipped. */
+  /**
+   * True if the run continues after this `rescue` step.
+   * Such a step must fail, not be skipped, if an output that it needs is missing.
+   */
   readonly isRescuing?: (step: StepId) => boolean
   /** Signals a stop request. Running commands finish, and read-only steps are cancelled. */
   readonly stop: AbortSignal
@@ -76,8 +79,7 @@ export function toFailure(error: unknown, step: Step): Failure {
   const isAboutItem = error instanceof UnboundValueError && isItemQuery(error.ref)
   if (error instanceof UnsafeValueError || isAboutItem) {
     const help = "skip the step for this value with 'when', then run `runbook resume --edited`"
-    // If a loop item is unusable, it was unusable in every earlier attempt too. So the command has certainly never started
-    // (`refused`), even if the operator has already confirmed the step.
+    // An invalid loop item stops the command before it starts, in every attempt. So the step has changed nothing (`refused`).
     return {
       why: 'interrupted',
       host: step.host,
@@ -113,8 +115,8 @@ export interface ExecuteOptions {
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: StepId; readonly done: boolean; readonly by: string }
   /**
-   * When a step group starts over: the operator's choice for each HTTP request that was already sent, and for each irreversible
-   * step that has already started. True skips the step, and false repeats it.
+   * The operator's choice of which steps to skip (true) or repeat (false) when a group starts over.
+   * A choice is needed for HTTP requests and irreversible steps that have already started.
    */
   readonly requests?: { readonly decisions: ReadonlyMap<StepId, boolean>; readonly by: string }
   /** Waived checks, to be recorded in the journal. The caller has already replaced these checks in the plan. */

@@ -20,9 +20,8 @@ export interface RollbackPlan {
 
 /**
  * Builds the plan that undoes a run's steps in reverse order, back to the last irreversible step.
- * If undoing a step fails on one host, the other hosts continue, unless `isRollingChange` is true for the step.
- * Failed and interrupted steps are undone too. That is safe, because an undo is skipped if there is nothing to undo.
- * Steps are ordered by their position in `events`, because timestamps from different machines are not comparable.
+ * Failed and interrupted steps are undone too, which is safe because an unnecessary undo is skipped.
+ * The order comes from `events`, because timestamps from different machines are not comparable.
  */
 export function planRollback(approved: Plan, run: Run, events: readonly Event[]): RollbackPlan {
   const plan = withStartTime(approved, run.id)
@@ -46,8 +45,8 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
   const mayFail = { group: 'rollback', hosts: Object.keys(plan.hosts).length }
   const steps = undone.map((step, i): Step => {
     const { undo, undoInterrupts: interrupts } = step
-    // Each undo step waits for the previous undo step. That step may be dropped if its host fails, so also wait for the previous
-    // undo step on the same host.
+    // Each undo step waits for the previous undo step. It also waits for the previous undo step on its own host, to keep the
+    // order when another host fails and its steps are dropped.
     const before = new Set([undone[i - 1], lastByHost.get(step.host)])
     lastByHost.set(step.host, step)
     return {
@@ -59,8 +58,7 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
       host: step.host,
       needs: [...before].flatMap(earlier => (earlier ? getUndoId(earlier) : [])),
       requires: [],
-      // Undoing a step may remove a cluster member. The quorum check looks at `during`, so add the undo step's end state there to
-      // make the check count that member as down.
+      // Undoing a step may remove a cluster member. Add the undo's result to `during`, so that the quorum check sees the removal.
       during: [...(undo?.goal ?? []), ...step.during],
       risk: step.risk === 'none' && interrupts === undefined ? 'none' : 'interrupts',
       ...(interrupts && { interrupts }),
@@ -81,7 +79,7 @@ export function planRollback(approved: Plan, run: Run, events: readonly Event[])
   }
 }
 
-/** Lists the steps of the items that a loop had before its group began again, and that it no longer has. */
+/** Lists the steps for items that a loop no longer has. A loop's list can change when its group starts over. */
 function listDroppedItems(plan: Plan, run: Run, events: readonly Event[]): readonly Step[] {
   if (!run.steps.values().some(({ dropped }) => dropped)) return []
   const listed = events
@@ -92,9 +90,8 @@ function listDroppedItems(plan: Plan, run: Run, events: readonly Event[]): reado
 }
 
 /**
- * True if the whole rollback must stop when undoing this step fails. There are two cases:
- * - The failure may leave a cluster member down, and no quorum check would stop the rollback from taking down the next member.
- * - Undoing the step restarts a whole cluster from one host, with settings that the rest of the rollback depends on.
+ * True if a failure to undo this step must stop the rollback on all hosts.
+ * Continuing could take down a second cluster member, or run steps that depend on the failed undo.
  */
 function isRollingChange({ interrupts = [], lane, risk, within }: Step): boolean {
   // A named lock (`lane`) usually marks a step that acts on the whole cluster. Inside a step group, however, the lock just makes

@@ -83,8 +83,8 @@ interface WaitOptions {
   /** True if one of the checks is enough. */
   readonly anyOne?: true | undefined
   /**
-   * True if we are waiting to see whether the checks pass without running the step. The wait then ends early once the step's
-   * preconditions hold and a check fails because of a setting, which will not change by itself.
+   * True if we are waiting for the checks to pass by themselves, before running the step.
+   * Such a wait ends early if a check fails because of a wrong setting, which waiting cannot fix.
    */
   readonly isBeforeOps?: boolean
 }
