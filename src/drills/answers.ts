@@ -55,8 +55,9 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
 }
 
 /**
- * Reads the answers file, and adds what `--yes` answers. It agrees in each `declare` phase, since the drill file already names the recovery and its
- * hosts. On real hosts, a person must still decide if the file names that person, or if the recovery may lose data.
+ * Collects the answers to a drill's prompts, from the answers file and from `--yes`.
+ * `--yes` approves the start of a recovery (a `declare` phase), since the drill file already names that recovery.
+ * On real hosts, `--yes` cannot stand in for a named approver, and cannot approve a recovery that may lose data.
  */
 export function collectAnswers({ drill, playbook }: ValidDrill, flags: AnswerFlags, io: Io): Answers {
   const answers = readAnswers(flags.answers, io)

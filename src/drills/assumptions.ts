@@ -45,17 +45,17 @@ export function wouldFindNothingBroken(phase: Phase, { phases }: Drill): boolean
 }
 
 /**
- * Simulated hosts cannot run arbitrary user commands, so this replaces such steps with stubs that succeed. Steps that read the
- * output of such commands are replaced too.
- * In a user's recovery playbook (a "procedure"), the commands are assumed to repair what the faults broke. In the cluster's own
- * playbook, a replaced step that has a postcondition (`goal`) is assumed to be done already.
+ * Replaces the steps that run user commands with stubs that succeed, because simulated hosts cannot run such commands.
+ * Steps that read the output of those commands are replaced too.
+ * - In a recovery playbook, we assume that the commands repair the faults.
+ * - In the cluster's own playbook, we assume that the steps' postconditions already hold.
  */
 export function withAssumedSteps(planned: PhasePlan, phase: Phase, topology: Topology): PhasePlan {
   const { plan } = planned
   if (!plan.steps.some(comesFromPlaybook)) return planned
   const isProcedure = 'recipe' in phase && phase.procedure !== undefined
-  // In a user's recovery playbook, replace even commands that the simulator knows, such as `test -e`. Their result may depend on
-  // an earlier command that could not be simulated.
+  // In a recovery playbook, replace all commands.
+  // Even a simple `test -e` may depend on an earlier command that was not simulated.
   const unknownIds = new Set(
     isProcedure
       ? plan.steps

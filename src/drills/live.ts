@@ -76,8 +76,8 @@ function createBackupChecks(
   let wereArchivesRead = false
   return {
     judgeLosses(donePhases, phase) {
-      // Read the backup's archives in the first check and skip them in later checks. If the drill makes a new backup in between,
-      // its backup phase verifies the new archives.
+      // Verify the backup's archives only in the first check.
+      // A newer backup that the drill makes is verified by its backup phase.
       const check = { playbook, facts, connection, io, drillId, donePhases, trustsArchives: wereArchivesRead }
       const due = losses.filter(({ faultPhase }) => !phase || faultPhase === phase)
       wereArchivesRead ||= due.length > 0
@@ -123,10 +123,8 @@ export async function runDrillWithLocks(job: LiveSegment, io: Io): Promise<Drill
   const hasAutolock = managers.some(host => getSwarmField(observation.facts, host, 'autolock'))
   if (isFirstStart && unlockKey && hasAutolock && wouldLoseQuorum(drill, managers))
     runtime.secret(unlockKey.secret)
-  // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no longer
-  // look empty and `runbook status` would stop reporting the loss.
-  // If the playbook now points to a different storage, the regular check can miss such a loss. In that situation we also refuse
-  // when no host finds runbook's test image.
+  // Refuse to start a drill if the registry has lost its images. The drill's test images would cover up the loss.
+  // The regular check can miss a loss after the user has changed the playbook's storage, so check that case separately.
   const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, observation.facts) !== undefined
   const losses = observation.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
   if (isFirstStart)
@@ -162,8 +160,8 @@ async function runOnSpareHosts(job: LiveSegment, spare: ValidPlaybook, io: Io): 
   const { observation, ...connection } = hostsRead
   requireReachable(observation)
   requireNoErrorFindings(observation)
-  // Print the warnings from checking the spare hosts. Leave out the warnings about the playbook file itself, unless they say that
-  // a stack's test request is redirected or not sent.
+  // Print the warnings about the spare hosts. Most warnings about the playbook file are left out.
+  // The exception is a warning that a stack's test request is redirected or not sent.
   const ofClients = new Set(warnOfReplacedClients(topology).map(({ code }) => code))
   const ofGuards = observation.findings.filter(
     ({ code }) => ofClients.has(code) || !spare.findings?.some(one => one.code === code),

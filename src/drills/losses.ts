@@ -44,8 +44,8 @@ export interface Loss {
 }
 
 /**
- * Predicts which data the drill will destroy. Faults move data aside instead of deleting it, so a fault that is undone before
- * any recovery causes no loss.
+ * Predicts which data the drill will destroy.
+ * A fault only moves data aside, so undoing the fault before a recovery loses nothing.
  */
 export function forecastLosses(
   { phases }: Drill,

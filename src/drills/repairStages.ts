@@ -25,9 +25,9 @@ export interface StageSearch {
 }
 
 /**
- * `runbook repair` fixes a cluster in stages. This diagnoses the cluster and returns the stage that the command would run next,
- * together with the diagnosis. Returns undefined once all stages are done.
- * @throws Error if there is nothing to repair in the first place
+ * Diagnoses the cluster, and returns the stage that `runbook repair` would run next.
+ * Returns undefined once the repair is finished.
+ * @throws Error if there is nothing to repair before the first stage
  */
 export async function findNextStage(
   written: ValidPlaybook,

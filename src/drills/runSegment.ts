@@ -136,10 +136,7 @@ export async function runDrillSegment(
   })
 }
 
-/**
- * Returns the runtime for a phase. A phase that runs a user's recovery playbook gets that playbook's secrets and files, and its
- * prompts are answered from the answers file. In a simulated drill, the default answer is yes.
- */
+/** Returns the runtime for a phase. A user's recovery playbook gets its own secrets, files and prompt answers. */
 function chooseRuntime(
   { validDrill, localSources, answers }: DrillSegment,
   phase: Phase,

@@ -1,6 +1,6 @@
 /**
  * Script that appends one line of JSON ($1) to the host's audit log. The log's folder depends on whether the user is root.
- * While runbook's files are in memory, a line for which the log has no room waits there (hosts/agent/lease.sh).
+ * If the disk is full and runbook keeps its files in memory, the line is queued in `audit.waiting` (see hosts/agent/lease.sh).
  */
 export const auditScript = `if [ "$(id -u)" = 0 ]; then folder=/var/log/runbook; else folder=$HOME/.runbook; fi
 umask 077; mkdir -p "$folder" && printf '%s\\n' "$1" >> "$folder/audit.jsonl" ||

@@ -7,7 +7,7 @@ import { isEndingSoon, type Validity } from '../plan/limits.ts'
 const SCRIPT = `date +%s
 LC_ALL=C curl --silent --insecure --verbose --head --globoff --max-time 5 --output /dev/null "$1" 2>&1 | grep -E '^[*].*(start|expire) date:|^< HTTP'`
 
-/** Parses a certificate's dates as curl and openssl print them. Returns undefined if its end cannot be read. */
+/** Parses a certificate's dates as curl and openssl print them. Returns undefined if the expiry date is invalid. */
 export function parseValidity(start = '', end = ''): Validity | undefined {
   const [startMs, endMs] = [Date.parse(start), Date.parse(end)]
   if (Number.isNaN(endMs)) return undefined

@@ -9,8 +9,8 @@ export interface DeclaredUnit {
 }
 
 /**
- * Lists the systemd units of the playbook's `services:` on one host, each with the package that installs it. Used to set up a
- * simulated host. A unit is omitted if a playbook step writes its unit file.
+ * Lists the systemd units that a simulated host needs for the playbook's `services:`, with the packages that install them.
+ * Skips units that a playbook step creates.
  */
 export function listDeclaredUnits(
   { services = [], steps = [] }: Topology,

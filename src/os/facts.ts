@@ -25,7 +25,7 @@ export const machineFact: Fact<{
   readonly root: boolean
   /** The required GNU tools (`tar`, `find`) that are missing on the host, or are provided by BusyBox. */
   readonly lacks?: readonly string[]
-  /** Set if AppArmor keeps curl from Docker's socket. */
+  /** Set if AppArmor does not allow curl to access Docker's socket. */
   readonly curlConfined?: true
 }> = {
   name: 'os.machine',
@@ -224,8 +224,8 @@ export const packageFact: Fact<{ readonly version: string }> = {
   shellCheck(_, is) {
     const wanted = pickExpected(is, 'version')
     const missing = ['1||*no packages found matching*', '1|package * is not installed|*', '0|[uihrp][nc] |*']
-    // rpm's output has an extra field for the epoch, so this pattern never matches a pinned rpm version. `parse` decides that
-    // case.
+    // This shell pattern matches dpkg's output only.
+    // A pinned rpm version is checked by `parse`, because rpm also prints an epoch.
     return wanted && joinShellCheck(['0|[uihrp]i |', globForValue(wanted.version, '[0-9]*'), '|'], missing)
   },
 }

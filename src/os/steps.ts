@@ -19,7 +19,7 @@ export const stepDefaults = {
   inDoubt: 'repeat',
 } as const satisfies Partial<Step>
 
-/** An undo that does nothing, for a step that a rollback may skip. */
+/** An empty undo, for steps that need no rollback. */
 export const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
 export const skipStepIf = (...skipIfAllPass: Check[]): Pick<Step, 'onlyFor'> => ({ onlyFor: skipIfAllPass })
@@ -68,7 +68,9 @@ export function enableAndStartOps(unit: string, startTimeoutSeconds: number): re
 const APT_GET: readonly string[] = ['sh', '-c', aptScript, 'runbook-apt']
 
 interface InstallOptions {
-  /** False for a first installation of Docker, which could otherwise remove the containerd that Kubernetes uses. */
+  /**
+   * True to remove conflicting packages. False for a first installation of Docker, which must not remove Kubernetes' containerd.
+   */
   readonly mayRemoveConflicts: boolean
   /** True to fetch the packages into the package manager's cache, and install nothing. */
   readonly onlyDownloads: boolean

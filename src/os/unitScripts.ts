@@ -36,7 +36,7 @@ export function buildRestartOp(unit: string, timeoutSeconds: number, unless: str
   return scriptOp(script, RESTART_SCRIPT_NAME, [unit], timeoutSeconds)
 }
 
-/** Starts any unit, and fails unless it stays up. */
+/** Starts a systemd unit of any type, and fails if the unit does not stay up. */
 export function buildWatchedStartOp(unit: string, timeoutSeconds: number): Op {
   const script = `${START_UNIT}\n${STAYS_UP}\nstart_unit start "$1" stays_up`
   return scriptOp(script, START_SCRIPT_NAME, [unit], timeoutSeconds)

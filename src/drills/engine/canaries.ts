@@ -49,8 +49,7 @@ export function startCanaries(
   let digest = before.written.find(write => write.service === 'push')?.digest
   let newestDigest = digest
   /**
-   * A backup made before the drill contains neither the drill's test image nor its test repository. When a request fails after
-   * such a backup was restored, this switches to the newest test image or creates the repository again.
+   * Recreates the test clients' data after a restore. A backup made before the drill lacks the drill's test image and repository.
    */
   const replaceLostTestData = async (failed: Service, seq: number): Promise<void> => {
     if (!canaries || listRestoredBackups(context.events, 'registry').length === 0) return

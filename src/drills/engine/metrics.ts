@@ -37,10 +37,7 @@ export interface DataLossMetrics {
   readonly unknown: number
   /** Recovery point (RPO): how many seconds of writes before the fault were lost. Null if unknown. */
   readonly rpoSeconds: number | null
-  /**
-   * True if `rpoSeconds` is just a lower bound. That is the case when even the drill's oldest test write was lost and the age of
-   * the restored backup is unknown.
-   */
+  /** True if the real data loss may be larger than `rpoSeconds`, because even the drill's oldest test write was lost. */
   readonly atLeast?: true
 }
 
@@ -161,8 +158,8 @@ function findFaultStartTime(
 }
 
 /**
- * If the drill restored backups that were made before it started, returns the creation time of the oldest such backup. Returns
- * undefined if the creation time of any of these backups is unknown.
+ * Returns the creation time of the oldest backup that the drill restored. Backups that the drill made itself are ignored.
+ * Returns undefined if any of the creation times is unknown.
  */
 function findTimeOfEarlierBackup(
   events: readonly Event[],
@@ -216,8 +213,8 @@ function computeServiceMetrics(
       findLongestUnobservedGapMs(attempts, faultAt) <= maxGapMs
     return { ...counts, rtoSeconds: wasObserved ? 0 : null, outageSeconds: 0 }
   }
-  // A service may recover from one injected fault and fail again after the drill's last fault. In that case, the recovery
-  // time is measured up to the later recovery.
+  // In a drill with several faults, a service may recover and then fail again.
+  // Its recovery time then runs until the later recovery.
   const isAfterLastFault = ({ at }: CanaryAttempt): boolean =>
     lastFaultAt !== undefined && Date.parse(at) > Date.parse(lastFaultAt)
   const brokeAgain = afterFault.some(attempt => isAfterLastFault(attempt) && attempt.ok === false)
@@ -355,8 +352,8 @@ export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill)
       : [judgeObjective('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
     ...Object.entries(rpoSeconds).map(([of, target]) => {
       const result = judgeObjective(`RPO ${of}`, target, getRpoSeconds(figures, of))
-      // The measured RPO (recovery point) ignores writes made after the first fault. But a target of 0 means "no data loss at
-      // all", so losing one of these later writes also misses the target.
+      // A data loss (RPO) target of 0 means that no write may be lost at all.
+      // So check the writes after the first fault too, which the measured RPO ignores.
       const hasLostAny = figures.losses.some(loss => loss.of === 'data' && loss.lost.length > 0)
       if (of === 'data' && target === 0 && hasLostAny) return { ...result, met: false }
       const isLowerBound = figures.losses.some(loss => loss.of === of && loss.atLeast)

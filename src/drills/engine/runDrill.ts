@@ -253,8 +253,8 @@ function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardR
 }
 
 /**
- * Describes each quorum that has fewer members than the playbook lists. After a member was removed, all remaining members are up
- * and the quorum looks healthy, but the drill's fault could now take away its majority.
+ * Describes each quorum that has fewer members than the playbook lists.
+ * Such a quorum looks healthy, but the drill's fault could take away its majority.
  */
 function describeMissingMembers({ quorums }: DrillContext, counts: GroupCounts): readonly string[] {
   const tooSmall = quorums.filter(({ name, voters }) => hasFewerMembersThan(voters.length, counts[name]))

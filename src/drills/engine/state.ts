@@ -97,8 +97,7 @@ export function listRestoredBackups(
   events: readonly Event[],
   of: keyof typeof RESTORING_STEPS,
 ): readonly EarlierBackup[] {
-  // A resumed drill logs the same plan a second time, but without the backup's name. So remember each plan's
-  // backup from the first event.
+  // Remember each plan's backup, because a resumed drill logs the same plan again without the backup's name.
   const backupsByPlan = new Map<string, EarlierBackup>()
   const restored: EarlierBackup[] = []
   let backup: EarlierBackup | undefined

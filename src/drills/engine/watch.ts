@@ -15,8 +15,8 @@ export interface GroupCounts {
 }
 
 /**
- * Says how many members of each quorum are healthy. A member that runs is not healthy while its quorum is lost, and a stopped host
- * cannot tell whether a recovery has removed it. So this claims neither that members are off, nor how many are still listed.
+ * Formats how many members of each quorum are healthy. The text never says that a member is off or was removed, because we cannot
+ * tell. For example, a running member is unhealthy too while its quorum is lost.
  * @param before the counts before the first fault
  */
 export function formatQuorumMemberCounts(groups: GroupCounts, before: GroupCounts = {}): string {

@@ -103,8 +103,8 @@ function listRecoveryFigures({ figures, detectedBy }: DrillReport): readonly Fig
 }
 
 /**
- * Describes how many test writes were lost. Also says how many writes happened before the fault, because the RPO (recovery point)
- * is computed from these writes, and there may have been just one.
+ * Describes how many test writes were lost.
+ * Also gives the number of writes before the fault, because the measured data loss (RPO) may rest on very few writes.
  */
 function describeLostWrites({ of, before, after, lost, unknown }: DataLossMetrics): string {
   const [noun, plural] = WRITE_NOUNS[of]
