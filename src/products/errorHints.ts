@@ -83,8 +83,8 @@ export const errorHints: readonly ErrorHint[] = [
     hint: 'another program uses these ports (`ss -lntp` on the host shows which), or a firewall blocks them. On Red Hat and CentOS, a missing or old container-selinux package causes the same error',
   },
   {
-    // This message is about an IP address in an overlay network. The message for a busy port has the same words, but after `bind`
-    // or in brackets, so the pattern does not match it.
+    // Docker also reports a busy port with these words, but after `bind` or in brackets.
+    // This pattern matches only the message about an IP address in an overlay network.
     pattern: /(msg="|FATA\[\d+\] |from daemon: )Address already in use/,
     hint: 'no port is in use: an IP address in an overlay network is still allocated, which happens after the swarm was re-created. A retry usually gets a free address. `docker network inspect dtr-ol` on each DTR host lists the addresses',
   },
@@ -207,8 +207,8 @@ const CONNECTION_CUT =
   /socket hang up|\baborted\b|connection reset|ECONNRESET|\bEOF\b|broken pipe|failed to poll wait container|504 Gateway/i
 
 /**
- * True if a load balancer has cut the installer's connection to UCP. The step `dtr.balanceLogins` is the only step that connects
- * the installer through a load balancer.
+ * True if a load balancer has cut the connection between DTR's installer and UCP.
+ * In all steps but `dtr.balanceLogins`, the installer connects to UCP directly.
  */
 function wasInstallerCutOffByBalancer(step: Step, lastLines: readonly string[]): boolean {
   const usesBalancer = step.kind === 'dtr.balanceLogins' && !isUndo(step)
@@ -226,12 +226,12 @@ export function findHintForFailedStep(
   return `the installer lost its connection to UCP through the load balancer${place}. Check the load balancer's log for a manager marked down or an idle timeout. Once the managers are stable, \`runbook repair\` sets up any replica that was left incomplete`
 }
 
-/** True if a command has failed for a reason that passes, so that its step is worth another attempt. */
+/** True if a command's failure is temporary, so that its step is worth retrying. */
 export function isTransientError(step: Step, lastLines: readonly string[]): boolean {
   return isSwarmUpdateConflict(lastLines) || wasInstallerCutOffByBalancer(step, lastLines)
 }
 
-/** True if the swarm has refused an update because the object had changed since the client read it, as by a node's heartbeat. */
+/** True if the swarm rejected an update because of a concurrent change to the object, such as a node's heartbeat. */
 function isSwarmUpdateConflict(lastLines: readonly string[]): boolean {
   const line = lastLines.at(-1) ?? ''
   return line.startsWith('Error response from daemon: ') && hasMessage('updateConflict', line)

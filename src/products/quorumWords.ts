@@ -1,4 +1,7 @@
-/** The words on the screen for the quorums on the managers, by their stored names. `npm run generate` copies them for the views. */
+/**
+ * Display names of the three quorums on the managers, keyed by the names that plans store.
+ * `npm run generate` copies this table for the user interface.
+ */
 export const managerQuorumWords = {
   'swarm raft': 'swarm managers',
   'UCP etcd': "UCP's settings database (etcd)",

@@ -1,6 +1,6 @@
 import type { ImageCopy } from '../plan/step.ts'
 
-/** The options that decide which repositories are copied, how they are named in the target registry, who wins a conflict, and what may become public. */
+/** The options of an image copy that select and rename repositories, resolve conflicts, and allow public access. */
 export type Selection = Pick<
   ImageCopy,
   'except' | 'only' | 'map' | 'reverse' | 'preferOld' | 'preferNew' | 'allowPublic' | 'storageCa'
@@ -97,7 +97,10 @@ export function formatImageNameUsedInFlags(
   return formatImageName(getRepositoryNameUsedInFlags(names, selection), reference)
 }
 
-/** Returns the digest of the image that a tag of cosign (sha256-DIGEST.sig) or a referrers tag (sha256-DIGEST) describes. */
+/**
+ * Returns the digest of the image to which a signature or attachment belongs, judging by its tag.
+ * cosign uses the tag `sha256-DIGEST.sig`, and OCI referrers use `sha256-DIGEST`.
+ */
 export function findDigestThatTagDescribes(tag: string): string | undefined {
   return /^sha256-[0-9a-f]{64}(?=$|\.)/.exec(tag)?.[0].replace('-', ':')
 }
@@ -115,7 +118,7 @@ export function listNamedDigests(names: RepositoryPair, selection: Selection): r
   })
 }
 
-/** True if `--only` does not select the whole repository. It may still select single images, as in `--only team/app@sha256:…`. */
+/** True if `--only` selects at most single images from this repository, as in `--only team/app@sha256:…`. */
 export function isLimitedToNamedImages(names: RepositoryPair, selection: Selection): boolean {
   const { only: selectedPatterns } = selection
   if (selectedPatterns === undefined) return false
@@ -165,8 +168,8 @@ export function pairRepositories(
 }
 
 /**
- * Returns patterns, such as 'team/*', for the repositories of a source namespace that may be copied, given the `--only`,
- * `--except` and `--map` flags. The patterns use the names in the old registry.
+ * Returns patterns, such as 'team/*', for the repositories in a namespace that `--only`, `--except` and `--map` may select.
+ * The patterns use the names in the old registry.
  */
 export function listPatternsToCopyOfNamespace(namespace: string, selection: Selection): readonly string[] {
   const wholeNamespace = `${namespace}/*`
@@ -190,13 +193,13 @@ function mayPassOnlyAndExceptFlags(pattern: string, { only = ['*'], except }: Se
   return only.some(wanted => mayOverlap(stripDigest(wanted), pattern)) && !matchesAny(except, pattern)
 }
 
-/** False if no name can match both patterns, judged by their text before the first wildcard. */
+/** True if some name might match both patterns. Only the text before the first wildcard is compared. */
 function mayOverlap(a: string, b: string): boolean {
   const [startOfA = '', startOfB = ''] = [a, b].map(pattern => pattern.split('*')[0])
   return startOfA.startsWith(startOfB) || startOfB.startsWith(startOfA)
 }
 
-/** Returns the repositories to copy if the user named them all without wildcards, which saves listing the source registry's catalog. */
+/** Returns the repositories to copy if `--only` names them without wildcards. The source's catalog then need not be listed. */
 export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
   if (only === undefined || only.some(name => name.includes('*'))) return undefined
   const namesInOldRegistry = only.map(stripDigest)

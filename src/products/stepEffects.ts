@@ -5,20 +5,18 @@
 import type { BuiltInKindName, KindName } from '../plan/names.gen.ts'
 
 interface StepEffects {
-  /**
-   * What the step would change about a healthy host or replica. A repair refuses to continue if it would have to run such a step.
-   */
+  /** What the step would change on a healthy host or replica. A repair refuses to run such a step. */
   readonly changes?: 'engine version' | 'version' | 'storage' | 'port or name' | 'release' | 'place'
-  /** The hosts or services to which the step applies changes in the playbook. A repair skips the step if they are healthy. */
+  /** The hosts or services that the step updates to match the playbook. A repair skips the step if they are healthy. */
   readonly reaches?: 'its host' | 'all managers' | 'its stack' | 'its service'
   /**
-   * Says which restores skip the step: 'always' is any restore, and 'partial' is a restore of one component, such as DTR, into a
-   * cluster that still works.
+   * Which restores skip the step: 'always' means every restore. 'partial' means only a restore of one component, such as DTR,
+   * into a working cluster.
    */
   readonly waitsInRestore?: 'always' | 'partial'
   /** What the step is meant to remove. 'configuration' is anything that applying a playbook can recreate. */
   readonly removes?: 'node' | 'replica' | 'configuration' | 'data'
-  /** Leftovers that the step deletes as a side effect, if its host has any. */
+  /** Set if the step also deletes any leftovers of a dropped DTR replica from its host. */
   readonly clears?: 'dropped replica'
   /** Set if the step removes lost managers or DTR replicas from the cluster without contacting their hosts. */
   readonly givesUp?: 'manager' | 'dtr'

@@ -74,7 +74,10 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
   return [createFinding('RB0402', path, `DTR ${dtr.version} is not supported with UCP ${ucp.version}`, help)]
 }
 
-/** True if the engine's minimum API version is 1.40 or higher. Up to Engine 28, it is at most 1.24. RB0408 has the sources. */
+/**
+ * True if the engine rejects old API clients. Engine 29 requires at least API 1.40, whereas Engine 28 still accepts 1.24.
+ * Sources: `runbook explain RB0408`.
+ */
 export const refusesOldClients = (engineVersion: string): boolean => isVersionAtLeast(engineVersion, '29')
 
 export const isDtrInstallerTooOld = (dtrVersion: string, engineVersion: string): boolean =>

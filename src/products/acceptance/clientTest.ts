@@ -130,8 +130,8 @@ export function getClientPullTestResult(topology: Topology, facts: Facts): PullR
   const result = (query && lookUpAnswer(query, facts)) ?? undefined
   const isDnsOrTrustErrorOnClient = result?.isLocal
   if (!isDnsOrTrustErrorOnClient) return result
-  // A DNS or certificate error may just mean that the client host was never set up. The steps that push the test image do that
-  // setup, but they are skipped while DTR has no licence. So without a licence, ignore the error.
+  // Without a licence, ignore DNS and certificate errors.
+  // They may just mean that the client host was never set up, because runbook skips that setup until DTR has a licence.
   const doesAcceptanceTestSetUpClient = hasOrWillGetLicense({ topology, facts })
   return doesAcceptanceTestSetUpClient ? result : undefined
 }

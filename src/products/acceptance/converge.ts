@@ -36,13 +36,11 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   const mayHaveImage = replicas
     .filter(replica => !newReplicas.includes(replica))
     .some(replica => isDown(replica) || checkHolds(buildImageIntactCheck(dtrTopology, replica), facts))
-  // DTR's replicas share their storage. If the test image may be there already, a new or restarted replica can be tested by a
-  // pull, without another push.
+  // If the test image was pushed earlier, a pull is enough to test a new or restarted replica. All replicas share one storage.
   const pullOnly = mayHaveImage ? newReplicas : []
   const pushStep = buildPushTestImageStep(dtrTopology, contactReplica, client, [trustStep.id], pullOnly)
   const hosts = replicas.map(replica => replica.host)
-  // UCP may install DTR's CA certificate on the client host by itself. If the file is missing, runbook writes it at once anyway,
-  // which is quicker than waiting for UCP.
+  // Write a missing CA certificate right away. UCP may install it on the client host too, but waiting for UCP is slower.
   const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
   const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [

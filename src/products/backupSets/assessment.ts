@@ -51,13 +51,11 @@ export interface Assessment {
    */
   readonly marked?: string
   /**
-   * True if the backup shows a loss of images, but the registry still lists at least half of the tags of the last good backup.
-   * This means that DTR's database, which holds the tags, is intact.
+   * True if images were lost, but DTR's database of tags is intact.
+   * The database counts as intact if it still has at least half of the tags of the last good backup.
    */
   readonly keepsTags?: true
-  /**
-   * The signs of data loss for each volume and service. Backups made by older runbook versions have `marked` but not this list.
-   */
+  /** The signs of data loss for each volume and service. Backups made by older runbook versions lack this list. */
   readonly marks?: readonly Mark[]
 }
 

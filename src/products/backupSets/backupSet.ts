@@ -27,7 +27,7 @@ export interface DataPart {
   /** When the volume was created on that host, in Unix seconds. This distinguishes it from a later volume with the same name. */
   readonly born?: number
   /**
-   * Why this data may not be the same data that earlier backups saved, for example because the volume was lost and recreated.
+   * The reason to suspect data loss, such as a volume that was lost and recreated since the earlier backups.
    * If this is set, the backup is flagged as showing data loss.
    */
   readonly doubt?: string
@@ -41,8 +41,8 @@ export interface DataPart {
 /** A backup's manifest, stored as `set.json`: the archives that belong to the backup, and what a restore needs to know. */
 export interface BackupSet {
   /**
-   * In format 2, some of the data is stored in restic snapshots instead of files.
-   * Older runbook versions without restic support neither restore nor delete a backup in format 2.
+   * The backup's format. Format 2 stores some of the data in restic snapshots.
+   * Runbook versions from before restic support neither restore nor delete such a backup.
    */
   readonly format: 'runbook.backup/1' | 'runbook.backup/2'
   /** The id of the restic repository that holds this backup's images and application data. */
@@ -73,14 +73,14 @@ export interface BackupSet {
     /** Swarm objects that the playbook does not create, such as 'service cron'. Older backups lack this list. */
     readonly undeclared?: readonly string[]
     /**
-     * What each service in `undeclared` needs in order to run, such as volumes and secrets.
-     * If this is set, the archive papers.tar contains the spec of every object in `undeclared`, except for secrets.
+     * The volumes, secrets and other needs of each swarm service that the playbook does not create.
+     * If this is set, papers.tar has the specs of the objects that the playbook does not create, except for secrets.
      */
     readonly services?: { readonly [name: string]: ServiceNeeds }
     /** The settings of the overlay networks that the stacks expect to exist. Only older backups have this field. */
     readonly networks?: { readonly [name: string]: SwarmNetwork }
     /**
-     * Managers in the playbook that the swarm had already dropped at the time of the backup.
+     * Hosts that the playbook listed as managers, but that were no longer in the swarm when the backup was made.
      * Any swarm state on those hosts is older than this backup.
      */
     readonly withoutManagers?: readonly string[]
@@ -112,8 +112,8 @@ export interface BackupSet {
   /** True if the backup contains a list of the registry's image tags. */
   readonly inventory?: true
   /**
-   * How the images were backed up; absent if there is no registry or the playbook has no `backup.images`.
-   * For storage snapshots, this includes commands. A restore never runs those commands, but takes them from the playbook.
+   * The playbook's `backup.images` setting at the time of the backup. Absent without a registry or without that setting.
+   * It may contain snapshot commands, but a restore always runs the commands of the current playbook.
    */
   readonly images?: NonNullable<BackupSpec['images']>
   readonly data?: readonly DataPart[]
@@ -126,9 +126,8 @@ export interface BackupSet {
   /** The image that each swarm service was running at the time of the backup. */
   readonly services?: { readonly [service: string]: string }
   /**
-   * Stack variables whose deployed values can differ from the playbook, with those values, by stack.
-   * This covers the variables in `keep.variables`, and variables that a deployment has overridden, such as an image tag.
-   * A value is stored only if it is a single word.
+   * The deployed values of stack variables that may differ from the playbook, such as an overridden image tag.
+   * The variables under `keep.variables` are included. Only single-word values are stored.
    */
   readonly variables?: { readonly [stack: string]: { readonly [variable: string]: string } }
   /**
@@ -171,7 +170,7 @@ export const getBackupName = ({ set: name }: BackupSet): string => name
  */
 export const getSwarmOrigin = ({ swarm }: BackupSet): string => swarm.origin ?? swarm.clusterId
 
-/** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
+/** Returns an id of the backed-up cluster, or '' if there is none. The cluster's name would not do, because it is not unique. */
 export function identifyCluster({ swarm, registry, addresses }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
   return registry ? `${registry.externalUrl} ${registry.storage}` : (addresses?.join(' ') ?? '')
@@ -315,8 +314,8 @@ export function listSavedObjects({ swarm: { undeclared = [], services } }: Backu
 }
 
 /**
- * Lists the swarm objects that a restore onto new machines does not bring back.
- * The playbook does not create these objects, and the backup cannot fully recreate them without the swarm's Raft log.
+ * Lists the swarm objects that would be lost in a restore onto new machines.
+ * These were created outside the playbook, and only the swarm's Raft log could bring them back completely.
  */
 export function listObjectsOnlyInRaftLog(backupSet: BackupSet): readonly string[] {
   const { undeclared = [], networks = {}, services = {} } = backupSet.swarm

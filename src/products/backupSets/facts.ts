@@ -63,8 +63,8 @@ export type BackupRecord = {
   /** True if the backup is no longer in the backup store. `runbook status` adds this field; the hosts never save it. */
   readonly isMissing?: boolean
   /**
-   * The signs of data loss that this backup shows, except for data that has been restored since.
-   * Once a newer backup has this list, the lists of all older backups are ignored.
+   * The signs of data loss in this backup. An entry is dropped once its data has been restored.
+   * Only the newest backup that has such a list counts.
    */
   readonly marks?: readonly Mark[]
   readonly caveats?: readonly Caveat[]

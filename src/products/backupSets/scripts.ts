@@ -93,8 +93,8 @@ echo end=1`
 export const RESTORING_MARKER = '.restoring'
 
 /**
- * Marker file for the last phase of restoring a swarm without UCP. `RESTORING_MARKER` is renamed to this once the swarm works.
- * The file is deleted after the swarm has written a Raft snapshot and its dead nodes have been removed.
+ * Marker file that shows that a restored swarm (without UCP) works again, but still needs its cleanup.
+ * It replaces `RESTORING_MARKER`, and is deleted once a Raft snapshot is written and the dead nodes are removed.
  */
 export const FINISHING_MARKER = '.finishing'
 

@@ -83,8 +83,8 @@ type KeepalivedState = {
 }
 
 /**
- * Reads keepalived.conf. Some hosts get this query only when `--prune` is given, so the answer is not always available.
- * The query is therefore `volatile`, which leaves its answer out of the checksum that identifies a plan.
+ * Reads keepalived.conf.
+ * `volatile` keeps the answer out of the plan's checksum, because some hosts are queried only with `--prune`.
  */
 export const keepalivedFact: Fact<KeepalivedState> = {
   name: 'loadBalancer.keepalived',

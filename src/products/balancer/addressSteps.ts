@@ -74,7 +74,7 @@ interface UpdateOrder {
   readonly hosts: readonly HostName[]
   /** The host that holds the shared IP address, or that will get it first. */
   readonly holder: HostName
-  /** True if keepalived takes the shared IP address for the first time in this run, or with new settings. */
+  /** True if this run sets up the shared IP address for the first time, or changes its settings. */
   readonly isFresh: boolean
   /** Hosts whose keepalived must stop first, because with their old settings they would claim the shared IP address too. */
   readonly stopFirst: readonly HostName[]
@@ -160,10 +160,10 @@ const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`
 const systemctlKeepalivedOp = (verb: 'start' | 'stop'): Op => execOp(['systemctl', verb, 'keepalived'], 60)
 
 /**
- * Extends the step that configures a load balancer, for hosts that share an IP address:
+ * Adapts the step that configures a load balancer to a shared IP address:
  * - Sets `ip_nonlocal_bind`, so that a standby host can listen on the shared address without holding it.
- * - Stops keepalived during a switch between HAProxy and NGINX, so that another host takes over the address and its clients.
- *   This is skipped if the host that holds the address is updated first, since no other host is known to be ready to take over.
+ * - Stops keepalived during a switch between HAProxy and NGINX, so that another host takes over the clients.
+ * If the address's holder is updated first, its keepalived keeps running, since no other host is known to be ready.
  */
 function adaptConfigureStepToSharedIp(
   facts: Facts,
@@ -210,8 +210,7 @@ function buildConfigureKeepalivedStep(
   const holdsAddress: Check = { ...holdsAddressQuery(address, host), is: { holds: true } }
   const hasConfig = fileDigestCheck(host, keepalivedPaths.config, sha256Hex(text), '0644')
   const keepalived = lookUpAnswer(keepalivedQuery(host), facts)
-  // Decide whether keepalived is new on this host. If its state is unknown, it counts as new unless the expected configuration
-  // file is already there.
+  // If keepalived could not be queried, its configuration file shows whether it is already set up on this host.
   const isNew =
     keepalived === undefined ? !checkHolds(hasConfig, facts) : order.isFresh || keepalived === null
   const isJoining = host !== order.holder && isNew
@@ -255,8 +254,8 @@ export function buildRemoveAddressSteps(
     // A reinstalled host has no keepalived service at all, which also counts as stopped.
     return { ...service, is: lookUpAnswer(service, facts) === null ? null : { active: false } }
   }
-  // Normally, a missing keepalived.conf shows that the removal is done. But if somebody has already deleted that file by hand,
-  // runbook's other files may remain, so require the check script to be gone too.
+  // Normally the removal counts as done once keepalived.conf is gone.
+  // If somebody has deleted that file by hand, the check script must be gone too.
   const listTelltaleFiles = (host: HostName): readonly string[] =>
     lookUpAnswer(keepalivedQuery(host), facts) === null
       ? [keepalivedPaths.config, keepalivedPaths.check]

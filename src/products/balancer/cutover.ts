@@ -141,8 +141,8 @@ function buildCloseOldConnectionsStep(
 }
 
 /**
- * Builds steps that add servers to an external load balancer, or remove them from it.
- * There is one step for each server that is in `sourcePools` but not in `excludedPools`.
+ * Builds one step for each server to add to an external load balancer, or to remove from it.
+ * Servers that are in `excludedPools` are skipped.
  */
 function buildExternalServerSteps(
   spec: ExternalSpec,

@@ -124,7 +124,7 @@ export function putBackIntoBalancers(
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
     if (servers.length === 0) return []
-    // Wait for the host to be up again, but skip the pools in which it was already down before the drain.
+    // Wait until the host is up again. Do not wait in a pool where the host was already down before the drain.
     const serverStates = readServerStates(runtime, balancerHost, facts)
     const pools = servers.map(getPoolName).filter(pool => serverStates?.[pool]?.[host] !== 'down')
     const upChecks = buildHostUpInPoolsChecks(runtime, balancerHost, pools, host)
@@ -271,9 +271,9 @@ export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts
 }
 
 /**
- * Returns checks that each NGINX load balancer is back on its normal configuration after a server was drained.
- * NGINX drains a server by loading a temporary configuration, and reports no server states that could be checked instead.
- * A load balancer is skipped if it did not have the playbook's configuration before the drain.
+ * Returns checks that NGINX is back on its normal configuration after a drain, for which it loads a temporary configuration.
+ * NGINX reports no server states, so those cannot be checked.
+ * Only load balancers that had the playbook's configuration before the drain are checked.
  */
 export function buildConfigRestoredAfterDrainChecks(topology: Topology, facts: Facts): readonly Check[] {
   const spec = findManagedBalancer(topology)

@@ -72,8 +72,7 @@ export function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts,
 }
 
 /**
- * Detects a pool in which all clients go to servers that the playbook no longer lists, and returns those servers.
- * Returns an empty list if any server that the playbook does list may be getting clients.
+ * Returns the servers that were removed from the playbook, if they are the only servers of the pool that still get clients.
  * @param downHosts servers in the playbook that are known to be down, even if a load balancer reports them as up
  */
 export function listFormerServersCarryingAllTraffic(

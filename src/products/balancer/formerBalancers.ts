@@ -13,8 +13,8 @@ interface FormerBalancer {
 
 /**
  * Returns the queries that read keepalived's configuration on the load balancers.
- * With `--prune`, all hosts are queried. A removed load balancer is normally found in the peer lists of the current load
- * balancers, but those hosts may have been rebuilt since.
+ * With `--prune`, all hosts are queried, in order to find former load balancers.
+ * The peer lists of the current load balancers are not enough for that, because those hosts may have been rebuilt.
  */
 export function listKeepalivedQueries(topology: Topology, spec: ManagedSpec): readonly FactRef[] {
   return topology.prune ? listKeepalivedQueriesForAllHosts(topology) : spec.hosts.map(keepalivedQuery)
@@ -25,8 +25,8 @@ function listKeepalivedQueriesForAllHosts(topology: Topology): readonly FactRef[
 }
 
 /**
- * Handles the case that the shared IP address is in use, but no current load balancer holds it.
- * A former load balancer may still hold the address, so this returns queries for keepalived on all hosts.
+ * Returns queries that search all hosts for a former load balancer that still holds the shared IP address.
+ * They are needed only if the address is in use although no current load balancer holds it.
  */
 export function listQueriesToFindSharedIpHolder(topology: Topology, facts: Facts): readonly FactRef[] {
   const spec = findManagedBalancer(topology)

@@ -17,8 +17,8 @@ export function isBalancerRunning({ kind }: ManagedSpec, host: HostName, facts: 
 }
 
 /**
- * Returns whether the load balancers forward clients to at least one server of the given product; undefined if unknown.
- * If runbook manages no load balancer for the product, returns true, since runbook knows of nothing that could block clients.
+ * True if clients can get through the load balancers to a product, such as DTR. Undefined if that is unknown.
+ * Also true if runbook manages no load balancer for the product.
  */
 export function doBalancersForwardToProduct(
   topology: Topology,

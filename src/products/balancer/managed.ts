@@ -58,8 +58,8 @@ export function listQueriesToFindStoppedBalancers({ loadBalancer: spec }: Topolo
 }
 
 /**
- * Returns the reachable load balancer hosts on which neither HAProxy nor NGINX is running.
- * If the load balancers share an IP address, a host is included only if keepalived is already configured on it.
+ * Returns the hosts whose load balancer is stopped and just needs to be started.
+ * With a shared IP address, keepalived must already be configured on the host.
  */
 export function listBalancersThatOnlyNeedStart(
   { loadBalancer: spec }: Topology,
@@ -152,8 +152,8 @@ function configureBalancerStep(
   const servers = allPools.flatMap(pool => pool.servers.map(server => `${pool.name}/${server.host}`))
   const { runtime } = balancerPrograms[spec.kind]
   const up = runtime ? [serversInStateCheck(runtime, host, awaitedPools, 'up')] : []
-  // If DTR cannot reach UCP because this load balancer is stopped, an earlier step starts the load balancer.
-  // Its health checks then mark the servers as up without any help from this step.
+  // DTR may need this load balancer to reach UCP, in which case an earlier step starts it.
+  // The load balancer's own health checks then mark the servers as up.
   const startsEarlier =
     isUcpBalancerUnreachable(context.topology, context.facts) &&
     listBalancersThatOnlyNeedStart(context.topology, context.facts).includes(host)
@@ -189,8 +189,8 @@ function configureBalancerStep(
 }
 
 /**
- * The new configuration drops the servers that the playbook no longer lists. If those servers currently get all of a pool's
- * clients, the pool would be left without a working server. So these operations first re-enable the pool's drained servers.
+ * Returns operations that re-enable a pool's drained servers before the new configuration is loaded.
+ * That configuration drops the servers that were removed from the playbook, and those may be the only ones in service.
  */
 function undrainBeforeFormerServersLeaveOps(
   runtime: RuntimeApi,

@@ -58,9 +58,8 @@ function renderUpstream(
   { name, bind, port, servers, isSticky }: Pool,
   drainedHosts: readonly HostName[],
 ): string {
-  // If a pool has a single server, NGINX normally never marks it as failed, since clients would have nowhere else to go.
-  // But a pool with a DNS name also gets a dummy server (see below), so NGINX sees two servers.
-  // max_fails=0 keeps the real server from being marked as failed in that case.
+  // Never mark a pool's only server as failed, since clients would have nowhere else to go.
+  // That is NGINX's default, but a pool with a DNS name also has a dummy server (see below), so it needs max_fails=0.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
   // With a connect timeout of 4 s, two failed attempts take a dead server out of the pool within ten seconds.
   // If the pool has a single server, the timeout is longer, so that clients survive a short stall of that server.

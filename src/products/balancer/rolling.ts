@@ -35,8 +35,8 @@ export interface BalancerOps {
   /** Checks that the load balancer sends clients to the restarted server. */
   readonly inService: readonly Check[]
   /**
-   * Checks that the load balancer has loaded the temporary configuration that was written for this server's restart.
-   * These checks pass only until the next server is restarted, because that restart loads another configuration.
+   * Checks that the load balancer has loaded the temporary configuration for this server's restart.
+   * They stop passing when the next server's restart loads another configuration.
    */
   readonly leaves: readonly Check[]
 }

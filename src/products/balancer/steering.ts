@@ -5,7 +5,10 @@ import { readServerStates } from './facts.ts'
 import type { RuntimeApi } from './program.ts'
 import { findRuntimeApi } from './programs.ts'
 
-/** Operations that start and stop diverting clients from restarting DTR replicas. Empty unless HAProxy sees at least two healthy replicas. */
+/**
+ * Operations that keep clients away from DTR replicas while those restart.
+ * Both lists are empty if HAProxy sees fewer than two healthy replicas.
+ */
 export interface Steering {
   readonly begin: readonly Op[]
   readonly end: readonly Op[]

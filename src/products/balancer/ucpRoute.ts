@@ -102,7 +102,7 @@ export function isUcpBalancerUnreachable(topology: Topology, facts: Facts): bool
   return listReplicasCutOffFromUcpBalancer(topology, facts).some(({ obstacle }) => obstacle === 'unreachable')
 }
 
-/** True if the load balancer's name is not known to be in DNS. runbook cannot fix that problem by itself. */
+/** True if the load balancer's name seems to be missing from DNS. Only the user can fix that. */
 export function isDnsObstacle(obstacle: Obstacle): boolean {
   return obstacle === 'unresolved' || obstacle === 'hosts-file'
 }

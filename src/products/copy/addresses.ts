@@ -59,8 +59,8 @@ export function listAllowedAddresses(topology: Topology): readonly ClusterAddres
 }
 
 /**
- * Lists the addresses of the original cluster that are blocked for the hosts of a test copy, and not just for its containers.
- * Object stores and the addresses in `copy.downloadsFrom` are not blocked for the hosts.
+ * Lists the addresses that the hosts of a test copy must not reach.
+ * These are the original cluster's addresses, except for object stores and the addresses in `copy.downloadsFrom`.
  */
 export function listBarredAddresses({ copy, original }: Topology): readonly string[] {
   const downloads = (copy?.downloadsFrom ?? []).map(toBareAddress)

@@ -15,7 +15,10 @@ import { listNameAndAddress, rosterQuery } from './roster.ts'
 
 export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
 
-/** A reboot deletes this file, so that no position is used that a start has outdated. */
+/**
+ * Path of the file that records how recent a member's data is. It is in /run, so that a reboot deletes it.
+ * The service may start at boot, which would make the value outdated.
+ */
 export const getPositionPath = (service: string): string => `/run/runbook-position.${service}`
 const POSITION_FILE = getPositionPath('$name')
 

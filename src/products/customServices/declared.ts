@@ -36,7 +36,7 @@ const STRICT_COMMANDS: ReadonlySet<string> = new Set<ServiceCommand>([
 
 /**
  * One host of a service, with the user's commands evaluated for that host.
- * Some commands are rewritten to stop at the first error. `withoutStrictness` returns such a command as the user wrote it.
+ * Some commands are rewritten to stop at the first error. Use `withoutStrictness` to get their original text.
  */
 export interface ServiceMember extends Pick<CustomServiceSpec, 'commands'> {
   readonly host: HostName
@@ -50,11 +50,11 @@ export interface CustomService extends Omit<CustomServiceSpec, 'hosts' | 'comman
   readonly needed: number
   readonly members: readonly ServiceMember[]
   /**
-   * The hosts in the playbook that are not members of this service, but might have been members earlier.
-   * The commands for these hosts are evaluated with the variables of the first member.
+   * The playbook's other hosts, which may be former members of this service.
+   * Their commands are evaluated with the variables of the first member.
    */
   readonly otherHosts: readonly ServiceMember[]
-  /** Machines that were removed from the playbook, but are seen to still run the service. A plan cannot query those machines. */
+  /** Machines that still run the service although they were removed from the playbook. A plan cannot query these machines. */
   readonly outsiders?: readonly Machine[]
 }
 
@@ -65,7 +65,7 @@ export function hasCommand({ members }: CustomService, key: ServiceCommand): boo
 interface DeclaredServices {
   readonly services: readonly CustomService[]
   readonly findings: readonly Finding[]
-  /** Services that are missing from `services`, because their members cannot be determined without querying the hosts. */
+  /** Services that could not be evaluated, because their members are unknown until the hosts are queried. */
   readonly unguarded?: readonly CustomServiceSpec[]
 }
 
@@ -193,8 +193,8 @@ function evaluateMember(
 }
 
 /**
- * Evaluates a service's commands for the hosts that are not members, in case they were members earlier.
- * Such a host may lack settings that the commands refer to. That is not an error; the host just gets no commands.
+ * Evaluates a service's commands for the hosts that may be former members.
+ * A host that lacks a setting for these commands just gets no commands.
  */
 function evaluateOtherHosts(
   spec: CustomServiceSpec,

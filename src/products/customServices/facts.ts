@@ -155,7 +155,7 @@ export const commandResultFact: Fact<CommandResult> = {
 
 export function describeServiceForSimulator(service: CustomService): string {
   const { needed, units, members } = service
-  // A service that has `members.add` must also have `members.remove`, so there is no need to list both commands.
+  // `members.add` implies `members.remove`, so it is enough to list one of the two.
   const addOrElseRemove = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
   const declaredCommands = (['bootstrap', addOrElseRemove] as const).filter(key => hasCommand(service, key))
   const cluster = { needed, units, addresses: members.map(({ address }) => address) }

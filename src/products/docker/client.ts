@@ -26,15 +26,15 @@ export function clientQuery(host: HostName) {
 
 /**
  * Returns the docker CLI version to expect, which is normally the playbook's engine version.
- * If that is a prefix of `LATEST_CLIENT`, as '29' is of '29.5', the full version in `LATEST_CLIENT` is returned.
+ * A partial version such as '29' is completed to the newest CLI that runbook knows, such as '29.5', if the two match.
  */
 export function assumeClient({ version }: DockerSpec): string {
   return coversVersion(version, LATEST_CLIENT) ? LATEST_CLIENT : version
 }
 
 /**
- * True if the hosts may have a newer docker CLI than the playbook's engine version.
- * False for Debian's `docker.io`, which comes with a CLI of the same version, and for engines too old to run swarm jobs.
+ * True if the hosts' docker CLI may be newer than the engine. Debian's `docker.io` always comes with a matching CLI.
+ * Engines before 20 are ignored, because they cannot run swarm jobs.
  */
 export function mayHaveLaterClient({ version, install }: DockerSpec): boolean {
   return isVersionAtLeast(version, '20') && install?.packages.some(isDebianEnginePackage) !== true

@@ -3,7 +3,7 @@ import type { Fact } from '../../plan/fact.ts'
 
 export const DOWNTIME_SCRIPT_NAME = 'runbook-docker-downtime'
 
-/** Prints the present time, then name, state and the time of the last change of each node. */
+/** Prints the current time, and then a line for each node with its name, its state and the time of its last change. */
 const DOWNTIME_SCRIPT = `date +%s
 docker node ls --quiet | xargs docker node inspect --format '{{.Description.Hostname}} {{.Status.State}} {{.UpdatedAt.Unix}}'`
 

@@ -14,7 +14,7 @@ export function engineQuery({ docker }: Pick<Topology, 'docker'>, host: HostName
 
 /**
  * Returns an id, address or setting of the host's swarm node.
- * The node's state is deliberately not available here, because interpreting it is the job of the code in src/diagnosis.
+ * To get the node's state, use the code in src/diagnosis, which is the only place that should interpret it.
  */
 export function getSwarmField<
   Name extends 'nodeId' | 'nodeAddr' | 'clusterId' | 'origin' | 'autolock' | 'error',

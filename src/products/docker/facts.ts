@@ -14,8 +14,8 @@ export type Engine = {
   readonly version: string
   readonly running: boolean
   /**
-   * True if the installed Docker Engine has the requested version, or if no version was requested.
-   * Also true if the engine is stopped and its version cannot be found out without starting it.
+   * True if the installed Docker Engine has the requested version.
+   * Also true if there is nothing to compare: no version was requested, or a stopped engine does not reveal its version.
    */
   readonly asWanted: boolean
 }

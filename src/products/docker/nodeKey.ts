@@ -23,7 +23,7 @@ export const nodeKeyFact: Fact<{ readonly line: string }> = {
   secret: true,
   scope: 'host',
   timeoutSeconds: 600,
-  // The shell script that `--format bash` generates cannot decrypt the key file, so it gets a dummy value.
+  // `--format bash` exports a plan as a shell script. Such a script cannot decrypt the key file, so it gets a dummy value.
   picks: { line: 'cat >/dev/null; echo none' },
   probe(args) {
     const source = args as NodeKeySource

@@ -96,11 +96,11 @@ function buildInstallOp(
         ? undefined
         : ['sh', '-c', DEBIAN_INSTALL_SCRIPT, DEBIAN_INSTALL_SCRIPT_NAME, debianPackage],
   })
-  // If the playbook pins the version of each Docker package, there is no version to choose here.
-  // The validation of the playbook has already compared the pinned versions with `docker.version`.
+  // There is no version to choose if the playbook pins every Docker package.
+  // Playbook validation has already checked those pins against `docker.version`.
   const hasUnpinned = packages.some(name => ENGINE_PACKAGES.includes(name) || CLIENT_PACKAGES.includes(name))
   if (!hasUnpinned) return { exec: command, timeoutSeconds: INSTALL_TIMEOUT_SECONDS }
-  // In a multi-step upgrade, an intermediate step may install a later version than the version that it asks for.
+  // An intermediate version of a multi-step upgrade is just a preference, so a later version may be installed.
   const need = purpose === 'intermediate' ? 'preferred' : 'required'
   // Drop version suffixes such as `m1` and `-ee-25`, because package versions spell those suffixes differently.
   const numbers = version.replace(/[m-].*/, '')

@@ -89,8 +89,8 @@ export const serviceNamesShortcut = createEngineApiShortcut(['/services'], servi
 )
 
 /**
- * Replaces `docker node ps`. Tasks of UCP's services are printed with the service's name, other tasks with the service's id.
- * The API returns the whole specification of every task, so the CLI is still used if this is the only query being polled.
+ * A faster `docker node ps`, which calls the Engine API. It prints service names for UCP's tasks, and service ids for all others.
+ * The API's response is large, so the CLI is still used when this query is polled on its own.
  */
 export function listTasksViaApi(nodeId: string): Shortcut {
   const paths = [

@@ -17,7 +17,7 @@ export type StoppedEngineState = {
    */
   readonly autolock?: true
   readonly containers: { readonly [name: string]: { readonly version: string; readonly httpsPort?: number } }
-  /** The managers that the node knew last, as ADDRESS:PORT. */
+  /** The last known managers of this node's swarm, as ADDRESS:PORT. */
   readonly peers?: readonly string[]
   /** Unix time of the last write to the tables of a DTR replica on this host. */
   readonly writtenSeconds?: number

@@ -157,7 +157,7 @@ export const nodesSettledFact: Fact<boolean> = {
   probe: () => LIST_NODES,
   parse(exit) {
     const nodes = parseNodeList(exit)
-    // Ignore nodes that have no hostname and are listed by id. A failed join leaves such a node, and its state stays unknown.
+    // Ignore nodes without a hostname, which are listed by id. They are left over from a failed join, and stay "unknown" forever.
     return nodes && nodes.every(({ id, hostname, state }) => state !== 'unknown' || hostname === id)
   },
 }

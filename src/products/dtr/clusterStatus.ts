@@ -34,8 +34,8 @@ export type ClusterStatus = {
   readonly issues: readonly string[]
   readonly whole: boolean
   /**
-   * Set if none of the replicas' health reports has a readable timestamp.
-   * A replica's report then counts as recent as long as the replica's database server is connected.
+   * True if no health report has a readable timestamp.
+   * A replica's report then counts as recent if the replica's database server is connected.
    */
   readonly undated?: true
 }
@@ -55,8 +55,7 @@ const TIME_BODY_AND_STATUS = /^(\d{9,})\n([\s\S]*)\n(\d{3})\n?$/
 
 /**
  * Parses DTR's cluster status. Returns `{code}` for an HTTP error and undefined for malformed output.
- * @param waivesReports true to ignore how old the replicas' health reports are. A report other than "OK" is then accepted too,
- *   provided that all replicas report the same text.
+ * @param waivesReports true to accept health reports of any age, and with any text on which all replicas agree
  */
 export function parseClusterStatus(
   stdout: string,
@@ -166,8 +165,8 @@ function getReportAgeSeconds(clusterStatus: Json | undefined, replicaId: string,
 }
 
 /**
- * True if a RethinkDB issue leaves every copy of every table available, such as a warning about recent swapping.
- * The issue's `critical` flag is not enough to decide that, because the flag is also false for an unreachable replica.
+ * True if a RethinkDB issue is harmless, such as a warning about recent swapping. All copies of all tables are then available.
+ * The issue's `critical` flag is not enough to tell, because it is also false for an unreachable replica.
  * Source: https://rethinkdb.com/docs/system-issues/
  */
 function isOnlyNotice(issue: Json): boolean {

@@ -41,8 +41,8 @@ interface ReplicaTally {
 }
 
 /**
- * Finds a replica's host ports in the Ports column of its nginx container. The inner ports 80 and 443 are confirmed only for DTR 2.6,
- * so HTTPS is the inner port that ends in 443, or else the highest.
+ * Finds a replica's HTTP and HTTPS ports in the `docker ps` output for its nginx container.
+ * The container ports 80 and 443 are confirmed only for DTR 2.6, so the HTTPS port is guessed from the port numbers.
  */
 export function findReplicaPorts(column: string) {
   const published = listPublishedPorts(column)

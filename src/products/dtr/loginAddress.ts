@@ -50,9 +50,8 @@ export function buildLoginsUseUcpBalancerCheck(dtrTopology: DtrTopology, replica
 }
 
 /**
- * Returns checks that DTR verifies logins somewhere other than at UCP's load balancer.
- * That is the expected state after running DTR's `reconfigure` against a single manager, because DTR keeps using the UCP address
- * that its installer was given.
+ * Returns checks that DTR bypasses UCP's load balancer when it verifies logins.
+ * DTR keeps the UCP address that its installer was last given, so this is expected after a `reconfigure` against one manager.
  */
 export function listLoginsBypassBalancerChecks(dtrTopology: DtrTopology): readonly Check[] {
   const hasUcpBalancer = getUcpBalancerAddress(dtrTopology.topology) !== undefined
@@ -115,8 +114,7 @@ export function listManagerCas(dtrTopology: DtrTopology, facts: Facts): readonly
 
 /**
  * Lists the UCP managers that could break DTR's logins if they were added to the load balancer.
- * That can happen when DTR reaches UCP through the load balancer and the managers have different CAs, since DTR trusts just one
- * CA.
+ * DTR trusts just one CA, so all managers behind the load balancer must have that CA.
  */
 export function listManagersUnsafeToAddToBalancer(
   dtrTopology: DtrTopology,
@@ -131,9 +129,8 @@ export function listManagersUnsafeToAddToBalancer(
 }
 
 /**
- * True if the UCP managers have different CAs, or will have after this run. That matters because DTR trusts just one CA.
- * A joining manager gets UCP's built-in CA, even if the other managers have custom certificates.
- * False if the playbook supplies certificates, because all managers then get the same CA.
+ * True if the UCP managers will have different CAs. That is a problem for DTR, which trusts just one CA.
+ * It can happen when a manager joins: it gets UCP's built-in CA, even if the other managers have custom certificates.
  */
 export function willManagersDifferInCa(dtrTopology: DtrTopology, facts: Facts): boolean {
   const { ucp } = dtrTopology
@@ -154,8 +151,8 @@ export function wouldJoinBreakLogins(dtrTopology: DtrTopology, facts: Facts, hos
 }
 
 /**
- * True if this host is about to join UCP with a different CA than the other managers, while DTR reaches UCP through the load
- * balancer.
+ * True if this host is about to join UCP with a CA that DTR may not trust.
+ * That matters only if DTR reaches UCP through the load balancer.
  */
 export function willJoinWithUntrustedCa(dtrTopology: DtrTopology, facts: Facts, host: HostName): boolean {
   return (
@@ -177,10 +174,9 @@ function isCustomCa(pem: string): boolean {
 }
 
 /**
- * DTR may be verifying logins at a load balancer in front of UCP. Returns how that address is at risk, if it is:
- * - 'closes': DTR cannot keep using the address. The load balancer will stop listening on that port, or a replica cannot reach
- *   the address, or the managers behind it have different CAs.
- * - 'stays-open-under-new-name': the port stays open, but the DNS name changes, and a new certificate may lack the old name.
+ * Tells whether DTR's logins are at risk because DTR verifies them through UCP's load balancer:
+ * - 'closes': DTR must switch to another address, for example because the load balancer's port is about to close.
+ * - 'stays-open-under-new-name': the load balancer's DNS name changes, and a new certificate may lack the old name.
  */
 export function findDangerToLoginAddress(
   dtrTopology: DtrTopology,

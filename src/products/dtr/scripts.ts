@@ -94,12 +94,11 @@ names=$(docker volume ls --quiet) || exit
 for name in $(printf '%s\\n' "$names" | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$'); do docker volume rm "$name" >/dev/null || exit; done`
 
 /**
- * Starts the containers of DTR replica $1, the database first. It works around a problem seen with Engine 20.10:
- * After a container has failed to attach to the overlay network, such as on a drained node, Docker does not ask the swarm for an
- * IP address at the container's next start. That start fails or, if the network exists on the host, takes another replica's
- * address.
- * So the script first starts each affected container once, and stops it again if it did start.
- * Docker may then still be removing the network, which makes the database's start fail, so that start is retried once.
+ * Starts the containers of DTR replica $1, the database first.
+ * It works around a problem seen with Engine 20.10. A container may fail to attach to the overlay network, as on a drained node.
+ * Its next start then gets no IP address from the swarm, and either fails or takes another replica's address.
+ * So the script uses up that bad start first, by starting and stopping each affected container.
+ * Docker may still be removing the network after that, so the database's start is retried once.
  */
 export const startScript = `set -u
 names=$(docker ps --all --format '{{.Names}}') || exit 1

@@ -12,9 +12,11 @@ import { pingFact, replicaFact } from './facts.ts'
 
 export interface WaivableCheck {
   readonly name: string
-  /** Text for the user that says what is unexpected about DTR's output, and what is known to work nevertheless. */
+  /** A message for the user. It says what is odd about DTR's output, and which parts of DTR are known to work. */
   readonly seen: string
-  /** True if the step exists only to make this check pass. The check can then be waived only if the step's commands succeeded. */
+  /**
+   * True if the check can be waived only after the step's commands have succeeded. Set if the check is the step's whole purpose.
+   */
   readonly needsCommandsDone?: true
   /** Returns the weaker checks to use in place of `check`, or undefined if this waiver does not apply to `check`. */
   readonly replace: (check: Check) => readonly Check[] | undefined

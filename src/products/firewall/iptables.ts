@@ -25,7 +25,7 @@ export function buildDropPredicateFromIptables(iptablesSave: string): (packet: P
   }
 }
 
-/** Targets after which the packet goes on to the next rule [iptables-extensions(8)]. */
+/** iptables targets that let the packet continue to the next rule. Source: iptables-extensions(8). */
 const CONTINUING_TARGETS = /^(LOG|NFLOG|AUDIT|MARK|CONNMARK|SET|TCPMSS|TRACE)$/
 const TARGETS: ReadonlyMap<string, Action> = new Map([
   ['ACCEPT', 'accept'],
@@ -52,7 +52,7 @@ function testOption(option: string, value: string, packet: Packet): Match {
   const values = value.split(',')
   switch (option) {
     case '-m':
-      // These iptables modules (`-m NAME`) match every packet unless further options follow. For other modules the result is unknown.
+      // Loading one of these iptables modules (`-m NAME`) filters nothing by itself. The effect of other modules is unknown.
       return /^(tcp|udp|multiport|comment|state|conntrack|addrtype)$/.test(value) ? true : undefined
     case '--comment':
       return true

@@ -13,9 +13,9 @@ firewall-cmd --get-default-zone && firewall-cmd --get-active-zones && ip -o addr
 type Binding = { readonly network: string; readonly zone: string }
 
 export type Zones = {
-  /** The zone of the default route's interface, which a `firewall` step changes unless it names another. */
+  /** The firewalld zone of the default route's interface. A `firewall` step changes this zone by default. */
   readonly routeZone: string
-  /** The host's own addresses, as `192.0.2.1/24`, with the zones of their interfaces. */
+  /** The host's own IP addresses, such as `192.0.2.1/24`, each with the firewalld zone of its interface. */
   readonly addresses: readonly Binding[]
   readonly sources: readonly Binding[]
 }

@@ -5,7 +5,10 @@ import { FIND_IMAGE_LIST } from './scripts.ts'
 const URL_PREFIX = 'http://localhost/images/'
 const URL_SUFFIX = '/json'
 
-/** Asks the engine about each image that installer $1 needs, and prints only the headers. Further arguments go to curl. */
+/**
+ * Checks which of the images for installer $1 are on this host, by printing the Engine API's response headers for each image.
+ * Further arguments are passed to curl.
+ */
 const INSPECT_LISTED_IMAGES = `${REQUIRE_STANDARD_SOCKET}
 ${FIND_IMAGE_LIST}
 [ -f "$list" ] || exit 3

@@ -22,7 +22,7 @@ import { runningQuery } from '../registry/running.ts'
 import { type Inventory, parseInventory, type InventoryFailure, parsePullSample } from './inventory.ts'
 import { inventoryScript } from './script.ts'
 
-/** A host that runs the registry, with the address and login by which it reaches its own replica. */
+/** A registry host, with the address and login for querying the registry on that same host. */
 export interface RegistryAccess {
   readonly host: HostName
   readonly args: { readonly [name: string]: Json }
@@ -60,10 +60,9 @@ export function listRegistryAccesses(topology: Topology, facts: Facts): readonly
 }
 
 /**
- * A backup verifies the images by requesting each layer from the registry. With restic, which uploads just the new data and
- * verifies everything that it restores, those requests would take most of the time. So most layers are looked up in the storage
- * folder of the open-source registry instead.
- * Returns that folder and its owner, or undefined if all layers have to be requested.
+ * Returns the storage folder and its owner if a backup can verify image layers there, which is faster than requesting each layer.
+ * This applies only to the open-source registry with restic. restic uploads just the new data, so the requests would take most of
+ * the backup's time. restic also verifies everything that it restores.
  */
 export function findStorageArgs({ backup, registry, dtr, storage }: Topology) {
   const folder = getStorageFolder(storage)
@@ -130,8 +129,8 @@ export function findImageSample(topology: Topology, facts: Facts): Inventory | I
 }
 
 /**
- * Returns, for every registry host, the query that test-pulls a few images. Some plans must list their
- * queries before it is known which host is up.
+ * Returns a query for each registry host that test-pulls a few images.
+ * This is for plans that must choose their queries before they know which hosts are up.
  */
 export function listImageSampleQueriesOfAllHosts(topology: Topology): readonly SampleQuery[] {
   const noFactsYet: Facts = new Map()

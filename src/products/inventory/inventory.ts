@@ -14,7 +14,7 @@ export type ListedTag = {
 /** The list of a registry's tags, with the result of a test pull for each tag. */
 export type Inventory = {
   readonly tags: readonly ListedTag[]
-  /** True if these are all tags of the registry. */
+  /** True if the list has all of the registry's tags. */
   readonly isWhole: boolean
   /** Set if the listing has another page. That page begins after the repository with this name. */
   readonly more?: string
@@ -50,8 +50,8 @@ export function parseInventory(text: string): Inventory | InventoryFailure | und
 }
 
 /**
- * Parses the result of test-pulling a few tags. These pulls have short timeouts, so a timeout does not prove that a tag is
- * broken. If some pulls time out and no tag is known to be broken, the result is a failure that says "did not answer in time".
+ * Parses the result of test-pulling a few tags.
+ * The pulls have short timeouts, so a pull that times out is reported as "did not answer in time", and not as a broken tag.
  */
 export function parsePullSample(text: string): Inventory | InventoryFailure | undefined {
   const inventory = parseInventory(text)
@@ -64,7 +64,10 @@ export function parsePullSample(text: string): Inventory | InventoryFailure | un
   return toFailure(`the registry did not answer in time for ${share}`)
 }
 
-/** HTTP statuses of a registry that is slow, busy or away, or whose token has expired. '000' is curl's for no answer. */
+/**
+ * HTTP statuses that say nothing about an image: the registry is slow, busy or down, or the token has expired.
+ * curl prints '000' if there was no response.
+ */
 const STATUSES_WITHOUT_VERDICT = ['000', '401', '403', '408', '429', '502', '503', '504']
 
 function parseTag(line: string): ListedTag | undefined {
@@ -102,7 +105,7 @@ export interface Comparison {
   readonly missing: readonly ListedTag[]
   /** Expected tags whose test pull was inconclusive, for example because of a timeout. */
   readonly unchecked: readonly ListedTag[]
-  /** Expected tags that can be pulled, but name another image now. */
+  /** Expected tags that can still be pulled, but now point to a different image. */
   readonly moved: readonly ListedTag[]
   /** Tags that were not expected, and cannot be pulled either. */
   readonly otherBroken: readonly ListedTag[]
@@ -133,8 +136,8 @@ export function formatTagShare(part: number, total: number): string {
 }
 
 /**
- * Returns the wording with which a report says that tags were verified: either by pulling them, or partly by looking for their
- * layers in the storage folder.
+ * Returns the words that tell the user how the image tags were verified.
+ * @param usesStorage true if most layers were looked up in the storage folder, and not pulled
  */
 export function describeHowTagsWereVerified(usesStorage: boolean): {
   readonly claim: string

@@ -16,7 +16,7 @@ function describeFailedSamplePulls(topology: Topology, facts: Facts): string | u
   return `${formatTagShare(broken.length, tags.length)} that were tested cannot be pulled: ${nameSomeTags(broken)}`
 }
 
-/** Returns why the users' own images cannot be pulled. Undefined if they can, or if the playbook accepts it. */
+/** Returns why the users' images cannot be pulled. Undefined if they can be pulled, or if the playbook accepts that error. */
 export function explainBrokenImages(topology: Topology, facts: Facts): string | undefined {
   return checkSampledImagesCanBePulled(topology, facts).find(finding => isRefusal(topology, finding))?.message
 }

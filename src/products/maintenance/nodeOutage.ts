@@ -41,7 +41,7 @@ function withTemporaryConstraints(spec: ServiceSpec, temporary: readonly string[
   return applyPatch(spec, { TaskTemplate: { Placement: { Constraints } } })
 }
 
-/** Matches Docker's socket, and the folders that have it. */
+/** Matches the path of Docker's socket, and the folders that contain the socket. */
 const ENGINE_SOCKET = /^(\/var)?\/run(\/|\/docker\.sock)?$/
 
 export type Workload = ReturnType<typeof describeWorkload>
@@ -151,8 +151,8 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
   const nodes = listLiveNodes(answers[2]) ?? []
   const activeNodes = nodes.filter(({ availability }) => availability === 'active')
   const stoppingNode = nodes.find(({ hostname }) => hostname === node)
-  // A custom step in the playbook may have drained or paused the node. The node then accepts no tasks until a later step
-  // activates it again, so tasks that cannot be placed are not counted as missing.
+  // A custom step may have drained or paused the node on purpose, until a later step activates it.
+  // In the meantime, tasks that fit on no node do not count as missing.
   const isNodeClosed = stoppingNode !== undefined && !activeNodes.includes(stoppingNode)
   const getHost = ({ NodeID }: Task): string => nodes.find(({ id }) => id === NodeID)?.hostname ?? ''
   const isRunning = (task: Task): boolean =>
@@ -226,8 +226,8 @@ const isStuck = (service: ServiceStatus): boolean =>
   isMoving(service) && (service.isPaused || service.isUnplaced)
 
 /**
- * True if a service's temporary placement constraints can be removed. A service with a volume keeps them while its task is
- * waiting for the node that has the volume.
+ * True if a service's temporary placement constraints can be removed.
+ * They must stay while a task is waiting for the node that has its volume.
  */
 const canDropConstraints = ({ isInPlaybook, temporary, workload, isUnplaced }: ServiceStatus): boolean =>
   isInPlaybook && temporary.length > 0 && !(workload.hasVolume && isUnplaced)
@@ -248,8 +248,7 @@ export const outageFact: Fact<{
     const { node } = args as OutageArgs
     const listNames = (isListed: (service: ServiceStatus) => boolean) =>
       swarm.services.filter(isListed).map(({ workload }) => workload.name)
-    // An abandoned run may have left a constraint that excludes a different node. That constraint moves no task off this node, so
-    // check that the constraint names this node.
+    // Only a constraint against this node counts. An abandoned run may have left a constraint against another node.
     const isLeaving = (one: ServiceStatus): boolean =>
       isMoving(one) && one.temporary.includes(keepOff(node)) && !isStuck(one)
     const missingNode = swarm.isNodeUp ? [] : [`node ${node}`]
@@ -316,9 +315,7 @@ function listUpdatesAfterOutage(service: ServiceStatus) {
   return canDropConstraints(service) ? [formatConstraintsRemoval(service)] : []
 }
 
-/**
- * For each phase of a node's outage, the function that returns the updates to send for a service. Saved plans contain these keys.
- */
+/** The functions that compute a service's updates, one for each phase of a node's outage. Saved plans contain these keys. */
 const REQUESTS_BY_CHANGE = {
   vacate: listUpdatesToMoveOrPinTasks,
   unstick: listUpdatesToCancelStuckMove,

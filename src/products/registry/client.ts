@@ -169,8 +169,8 @@ function buildTestArgs(topology: Topology, spec: RegistrySpec, pusher: HostName)
 }
 
 /**
- * Registry hosts that are unreachable by SSH may still serve clients. To find out, these queries ping the registry from a load
- * balancer host, or from a registry host that was wiped. The pinging host is not given the registry password.
+ * Returns queries that ping the registry, since its hosts may still serve clients while they are unreachable by SSH.
+ * The pings come from a load balancer or from a wiped registry host, and do not use the registry's password.
  */
 function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, facts: Facts) {
   const balancers = findManagedBalancer(topology)

@@ -75,9 +75,8 @@ function mergeAdjacentStrings(parts: readonly Value[]): Value {
 }
 
 /**
- * Renders the registry's TLS settings, and the setting for the upload URLs that it sends to clients.
- * Upload URLs are normally relative, so that they work behind any host name, port or proxy.
- * They are absolute only if the registry has no TLS and the playbook sets `externalUrl`.
+ * Renders the registry's TLS settings, and the form of the upload URLs that it sends to clients.
+ * Relative URLs are preferred, because they work behind any host name, port or proxy.
  */
 function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: RegistrySpec): string {
   if (certificates === undefined) return isUrlStated ? `  host: ${externalUrl}` : '  relativeurls: true'
@@ -86,8 +85,8 @@ function renderTlsAndUrlYaml({ certificates, externalUrl, isUrlStated }: Registr
 }
 
 /**
- * True if the registry serves layers itself instead of redirecting clients to the object store.
- * By default only Amazon S3 gets redirects, since clients often cannot reach other stores.
+ * True if the registry serves layers itself, and does not redirect clients to the object store.
+ * Redirects are the default only for Amazon S3, since clients often cannot reach other object stores.
  */
 function disablesRedirects(storage: StorageSpec, { redirect }: RegistrySpec): boolean {
   if (getStorageFolder(storage) !== undefined) return false

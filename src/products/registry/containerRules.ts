@@ -28,7 +28,9 @@ export function listContainerRuleFindings({ storage }: Topology, spec: RegistryS
   return findings
 }
 
-/** If the registry runs in containers, queries Docker Engine on those registry hosts where runbook does not manage Docker. */
+/**
+ * Returns queries for the Docker Engine that a containerized registry needs. Hosts on which runbook manages Docker are skipped.
+ */
 export function listQueriesForPreinstalledEngines(topology: Topology): readonly FactRef[] {
   const { registry, docker } = topology
   if (registry?.image === undefined) return []

@@ -12,8 +12,8 @@ import { belongsScript } from './scripts.ts'
 import { readBalancerServerStates, listServersInBalancers } from '../balancer/facts.ts'
 
 /**
- * Each registry host leaves a marker file in the shared storage. Returns the query that lists these files, or an empty list if
- * hosts cannot read the storage directly.
+ * Returns the query that lists the marker files in the shared storage. Each registry host writes one such file.
+ * The list is empty if hosts cannot read the storage directly.
  */
 export function listStorageMarkerFileQueries(topology: Topology) {
   const target = toDirectlyAccessibleStorage(topology.storage)
@@ -39,7 +39,7 @@ export function listFormerRegistryQueries(topology: Topology, facts: Facts): rea
     .map(host => hasPlaybookRegistryQuery(topology, host))
 }
 
-/** Reports hosts removed from `registry.hosts` as errors, since they might still accept pushes during garbage collection. */
+/** Reports an error for each former registry host, since it might still accept pushes during a garbage collection. */
 export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
   const findings = findFormerRegistryHosts(topology, facts)
     .filter(host => lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts) !== false)
@@ -48,8 +48,7 @@ export function reportHostsBlockingGarbageCollection(topology: Topology, facts: 
 }
 
 function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): readonly Finding[] {
-  // Former registry hosts are detected by their marker files in the storage.
-  // That does not work with S3 in any case, so an unreadable bucket is no error here.
+  // An unreadable S3 bucket is no error here, because runbook cannot detect former registry hosts in S3 anyway.
   if (topology.storage.kind === 's3') return []
   return listStorageMarkerFileQueries(topology).flatMap(query => {
     const listing = lookUpAnswer(query, facts)
@@ -79,8 +78,8 @@ export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: 
 }
 
 /**
- * Lists the hosts that were removed from `registry.hosts`, but still have a marker file in the storage or an entry in a load
- * balancer. Hosts that were declared lost are left out.
+ * Lists the former registry hosts, which are recognized by a marker file in the storage or by an entry in a load balancer.
+ * Hosts that the user has declared lost are left out.
  */
 function listFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
   const inBalancers = listServersInBalancers(topology, facts, 'registry').filter(
@@ -108,13 +107,13 @@ function reportFormerRegistryHost(
 }
 
 /**
- * Lists the hosts from which to remove the registry. By default, these are the hosts that are known to have run it. With
- * `runbook apply --prune`, every host outside `registry.hosts` is checked.
+ * Lists the hosts from which to remove the registry. By default, these are the hosts that are known to have run it.
+ * With `--prune`, they are all hosts outside `registry.hosts`.
  */
 export function listHostsToRemoveRegistryFrom(topology: Topology, facts: Facts): readonly HostName[] {
   const others = lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
   if (topology.prune) return others
-  // `toleratesRisks` is set for commands such as a repair or a restore, which must not depend on a former registry host.
+  // Leave former registry hosts alone during commands such as a repair or a restore, which must not depend on those hosts.
   if (topology.toleratesRisks) return []
   return listFormerMembers(topology, facts).filter(host => others.includes(host))
 }
@@ -132,8 +131,8 @@ export function hasPlaybookRegistryQuery({ name }: Topology, host: HostName): Ty
 }
 
 /**
- * For `--prune`: lists the registry hosts that the load balancers still know, but that the playbook no longer mentions at all. A
- * host is listed only if every load balancer reports it as down.
+ * Lists the dead registry hosts that `--prune` removes from the load balancers.
+ * A host counts as dead if the playbook no longer mentions it, and every load balancer reports it as down.
  */
 export function listDeadRegistryHostsToPrune(topology: Topology, facts: Facts): readonly HostName[] {
   const balancers = readBalancerServerStates(topology.loadBalancer, facts).filter(state => !!state)

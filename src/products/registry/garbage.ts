@@ -80,7 +80,7 @@ export const garbageFact: Fact<Garbage> = {
   },
 }
 
-/** @param untagged whether manifests that no tag leads to count as garbage */
+/** @param untagged true if untagged manifests count as garbage */
 export function listGarbageQueries({ registry }: Topology, untagged: boolean) {
   const [host] = registry?.hosts ?? []
   if (registry === undefined || host === undefined) return []
@@ -91,9 +91,9 @@ export function listGarbageQueries({ registry }: Topology, untagged: boolean) {
 }
 
 /**
- * Before version 3, the registry's garbage collection mistakes the per-platform manifests of a tagged multi-platform image for
- * untagged manifests, so it must not delete untagged manifests.
- * Returns the installed version or the playbook's version, whichever is older than 3. Returns undefined if neither is.
+ * Returns the registry's version if it is too old (before 3) to delete untagged manifests safely.
+ * Such a version mistakes the per-platform manifests of a multi-platform image for garbage.
+ * Both the installed version and the playbook's version are checked.
  */
 function findOldCollector({ registry }: Topology, facts: Facts): string | undefined {
   const [host] = registry?.hosts ?? []
@@ -142,8 +142,8 @@ export function checkUntaggedDeletion(topology: Topology, facts: Facts): readonl
 }
 
 /**
- * Lists the hosts in `registry.hosts` on which this playbook has not set up the registry, and no other registry is serving. The
- * registry package may still be installed there.
+ * Lists the registry hosts that are not set up yet, even if they have the registry package.
+ * A host that serves a registry from another source is not listed.
  */
 export function listMembersNotSetUp(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology

@@ -46,8 +46,8 @@ export const staleMountQuery = (host: HostName) =>
   factQuery(staleMountFact, host, { path: registryPaths.shared })
 
 /**
- * Returns queries that check for a stale NFS mount. A stale mount makes a registry stop serving within half a minute, so hosts
- * that still serve are not checked.
+ * Returns queries that look for a stale NFS mount on the registry hosts that have stopped serving.
+ * The other hosts need no check, because a stale mount stops a registry within half a minute.
  */
 export function listStaleMountQueries({ storage, registry }: Topology, facts: Facts): readonly FactRef[] {
   if (storage.kind !== 'nfs' || !registry) return []

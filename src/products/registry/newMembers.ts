@@ -12,9 +12,8 @@ import { runningQuery } from './running.ts'
 const STORAGE_LACKS_OLD_MARKERS = 'RB1057'
 
 /**
- * Normally, a running registry host tells runbook which folder or NFS export has the images. If no reachable host runs the
- * registry, this function lists the other registry hosts that the load balancers still know. The right storage can then be
- * recognized by the marker files that these hosts wrote to it.
+ * Lists the earlier registry hosts, whose marker files identify the storage that has the images.
+ * This is needed only if no running registry can be asked for its storage. The hosts' names come from the load balancers.
  */
 export function listOldMembersToCompareStorageWith(
   topology: Topology,
@@ -88,10 +87,7 @@ export function checkNewMembersUseOldStorage(
   return [{ code: STORAGE_LACKS_OLD_MARKERS, severity: 'error', path: ['storage'], message, help }]
 }
 
-/**
- * True if the earlier registry hosts are known only from the load balancers' configuration, and the load
- * balancers report all of these hosts as down.
- */
+/** True if the load balancers report all earlier registry hosts as down. Always false while a current host runs the registry. */
 export function areOldMembersDown(topology: Topology, facts: Facts): boolean {
   const { registry } = topology
   const earlier = registry ? listOldMembersToCompareStorageWith(topology, registry, facts) : []
@@ -109,8 +105,8 @@ export function withoutStorageGuard(topology: Topology): Topology {
 }
 
 /**
- * True for the error that the storage lacks the marker files of earlier registry hosts, provided that those hosts are all down. A
- * restore ignores this error, since restoring is the way to resolve it.
+ * True if the error is that the storage lacks the marker files of earlier registry hosts that are now down.
+ * A restore ignores this error, because restoring is the fix for it.
  */
 export function isAboutDeadMembers(finding: Finding, topology: Topology, facts: Facts): boolean {
   const isAboutStorage = means(finding, 'dataElsewhere') && finding.path[0] === 'storage'

@@ -103,11 +103,8 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
 }
 
 /**
- * A repair normally leaves healthy registry hosts alone, but uploads break if the hosts have different settings. Lists the hosts
- * that the repair must therefore restart:
- * - hosts whose settings are incompatible with a host that already has the playbook's settings;
- * - hosts with an old upload secret, when a repaired host is about to return with the new secret.
- * A host is never listed if the restart would change its port.
+ * Lists the healthy registry hosts that a repair must restart as well. Uploads break if the hosts have different settings, such
+ * as different secrets for signing uploads. A host is never listed if the restart would change its port.
  */
 export function listMembersToRestartSoUploadsWork(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry: spec } = topology
@@ -144,8 +141,8 @@ export function hasOldScheme(spec: RegistrySpec, { oldEndpoint }: MemberState): 
 }
 
 /**
- * True if the secret that signs uploads changes while hosts that were removed from the playbook still use the same storage. Those
- * hosts keep the old secret, so uploads fail until the load balancers drop them.
+ * True if former registry hosts would keep the old secret for signing uploads, while the current hosts get a new secret.
+ * Uploads then fail until the load balancers drop the former hosts.
  */
 export function leavesOldSecretOnFormerMembers(
   topology: Topology,
@@ -168,8 +165,8 @@ export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): b
 
 /**
  * Plans the load balancer operations before and after the restart of one registry host.
- * The load balancer keeps using the old port for hosts that have not restarted yet.
- * After the first restart, it also drains the waiting hosts that are down, or whose old settings clash with the new ones.
+ * Hosts that have not restarted yet keep their old port in the load balancer.
+ * If such a host is down or has incompatible settings, it is drained once the first host has restarted.
  * @param order all registry hosts in restart order; empty if they all have the same settings
  */
 export function planBalancerOpsForMemberRestart(
@@ -190,7 +187,7 @@ export function planBalancerOpsForMemberRestart(
     balancerViews.some(servers => servers[name] === 'down') &&
     balancerViews.every(servers => servers[name] !== 'up')
   const isChange = order.some(member => member.state === 'serving' || hasIncompatibleSettings(spec, member))
-  // NGINX does not show which members an interrupted run has drained, so each new configuration must drain them again.
+  // NGINX does not report which hosts an interrupted run has drained, so every new configuration must drain those hosts again.
   const { kind = 'external' } = topology.loadBalancer ?? {}
   const drainsByConfig = kind !== 'external' && !balancerPrograms[kind].runtime
   /** Returns the load balancer's intended pool after the first `count` registry hosts have been restarted. */
@@ -215,8 +212,8 @@ export function planBalancerOpsForMemberRestart(
 }
 
 /**
- * Lists the hosts that were removed from `registry.hosts`, but are currently the only hosts that serve clients. The load
- * balancers drop these hosts before the first new host gets traffic.
+ * Lists the former registry hosts if they are the only hosts that still serve clients.
+ * The load balancers drop them before the first new host gets traffic.
  */
 export function listFormerMembersServingAlone(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology

@@ -27,8 +27,7 @@ function checkTls({ copy }: Topology, { certificates }: RegistrySpec): readonly 
   const help =
     "add 'certificates' under 'registry'; `runbook new certificate --playbook FILE` writes a self-signed one. If a proxy in front of the registry terminates TLS, accept RB1004"
   const finding = createFinding('RB1004', ['registry'], message, help)
-  // `copy.disposable` marks spare hosts that are used for recovery drills. Their registry gets requests only
-  // from those hosts, so a warning is enough.
+  // A warning is enough on the spare hosts of a recovery drill, because only those hosts use their registry.
   return [copy?.disposable ? { ...finding, severity: 'warning' } : finding]
 }
 

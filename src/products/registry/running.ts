@@ -66,10 +66,7 @@ export function runningQuery({ secret }: RegistrySpec, host: HostName): TypedQue
   return factQuery(runningFact, host, { secret: { ...secret } })
 }
 
-/**
- * Queries the port and URL scheme of a running registry. The query does not pass the registry's secret, so
- * ignore `sameSecret` in the result.
- */
+/** Queries the port and URL scheme of a running registry. Ignore `sameSecret` in the result, as no secret is compared. */
 export function endpointQuery(host: HostName): TypedQuery<RunningSettings> {
   return factQuery(runningFact, host)
 }

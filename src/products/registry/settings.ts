@@ -31,7 +31,7 @@ export type RegistrySettings = {
     readonly realm: string
     readonly service: string
     readonly issuer: string
-    /** True if login tokens are verified with a certificate bundle. `keys` is true if they are verified with a JWKS file. */
+    /** True if the registry verifies login tokens with a certificate bundle. `keys` says the same for a JWKS file. */
     readonly certificates: boolean
     readonly keys: boolean
   }

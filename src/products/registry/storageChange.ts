@@ -30,7 +30,7 @@ export function comparisonQuery(target: DirectStorage, host: HostName) {
 }
 
 export interface StorageChange {
-  /** For each old storage from which images must be copied, one registry host that still uses that storage. */
+  /** The registry hosts from which to copy images: one host for each old storage that is still in use. */
   readonly sources: readonly MemberState[]
   /** True if a registry host already runs on the new storage. Clients may then have pushed newer images for existing tags. */
   readonly hasSwitched: boolean
@@ -43,8 +43,8 @@ export function readStorageChange(
 ): StorageChange {
   const usesOldStorage = ({ oldStorage }: MemberState): boolean => oldStorage !== undefined
   const running = members.filter(({ host }) => lookUpAnswer(runningQuery(spec, host), facts))
-  // Prefer the hosts with a running registry, since their storage is the one with the images. A new host may have mounted a
-  // different NFS export without ever starting the registry.
+  // Prefer the hosts whose registry is running, since their storage has the images.
+  // A new host may have mounted some other NFS export and never used it.
   const runningOrElseAll = running.length > 0 ? running : members
   const byLocation = Map.groupBy(
     runningOrElseAll.filter(usesOldStorage),

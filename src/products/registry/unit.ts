@@ -15,14 +15,14 @@ function listRegistryFiles({ certificates, users, tokenServer, image }: Registry
   ]
 }
 
-/** The bundles of trusted authorities on Debian, Red Hat and SUSE. */
+/** Paths of the system's CA certificate bundle on Debian, Red Hat and SUSE. */
 const HOST_AUTHORITIES =
   '/etc/ssl/certs/ca-certificates.crt /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem'
 
 /**
- * Makes the container of a registry mirror trust the host's CA certificates. Go reads every file in /etc/ssl/certs, so it is
- * enough to mount a copy of the host's bundle there. The copy's name starts with a dot, because runbook compares every visible
- * file in `registryPaths.running` with an original configuration file.
+ * Makes the container of a registry mirror trust the host's CA certificates.
+ * A copy of the host's bundle is mounted in /etc/ssl/certs, where Go reads every file.
+ * The copy is a hidden file, so that runbook does not mistake it for a copy of a configuration file.
  */
 function planHostAuthorities({ mirrorOf }: RegistrySpec) {
   if (mirrorOf === undefined) return { unitLine: '', options: [] }

@@ -11,8 +11,8 @@ type UsedStorage = {
   /** The folder, bucket or container that the host's registry configuration names, as formatted by `parseStorageLocation`. */
   readonly location: string
   /**
-   * Set if a restart of the registry has begun on this host and has not finished. If this is the host's very first start, the
-   * host has written nothing to the storage except its marker file.
+   * True if a start or restart of the registry on this host has not finished.
+   * After an unfinished first start, the storage has nothing from this host but its marker file.
    */
   readonly isUnfinished?: true
   /** Whether the storage contains the repository of runbook's test images. Absent if the storage is not a readable folder. */

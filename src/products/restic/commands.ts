@@ -53,7 +53,7 @@ export function findResticScript(name: Value | undefined): string | undefined {
   return Object.entries(SCRIPTS).find(([key]) => name === `runbook-restic-${key}`)?.[1]
 }
 
-/** @param restic undefined if the playbook lacks the section. A plan with such a command is refused (RB0571). */
+/** @param restic undefined if the playbook does not configure restic. runbook then refuses to run the plan (error RB0571). */
 export function buildResticCommand(
   restic: ResticSpec | undefined,
   script: ScriptName,

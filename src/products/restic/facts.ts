@@ -6,7 +6,7 @@ import { isVersionAtLeast } from '../../plan/version.ts'
 import type { ResticSpec } from '../../playbook/restic.ts'
 import { REPOSITORY_ON_SAME_DISK } from '../../findings/restore.ts'
 
-/** The first version with all that the scripts use. `--stdin-from-command` came with 0.17, and `--exclude-xattr` with 0.18. */
+/** The oldest restic that runbook's scripts work with. They need `--stdin-from-command` (0.17) and `--exclude-xattr` (0.18). */
 export const MIN_VERSION = '0.18.0'
 
 /** Folder for a restic binary that does not come from the Linux distribution's package. The scripts look there first. */

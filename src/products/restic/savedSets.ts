@@ -8,7 +8,7 @@ import type { Takeover } from '../backupSets/takeover.ts'
 export interface SavedSet {
   readonly snapshot: string
   readonly name: string
-  /** Differs between clusters of the same name, such as a swarm and its successor. */
+  /** An id that distinguishes clusters with the same name, such as a lost swarm and its replacement. */
   readonly cluster: string
   readonly madeMs: number
   /** The number of parts of the backup that have failed a test restore. When this number changes, a new snapshot is saved. */

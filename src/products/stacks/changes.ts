@@ -30,7 +30,7 @@ export type StackChange = {
    */
   readonly note?: string
   readonly release?: string
-  /** The services to change. Some kinds of change do not need this, because they select services by the state of their tasks. */
+  /** The services to change. Not needed for changes that select services by the state of their tasks. */
   readonly names?: readonly string[]
   readonly removed?: readonly string[]
   /** The services whose replica count is managed by an autoscaler, and must therefore stay as it is. */
@@ -39,11 +39,11 @@ export type StackChange = {
 
 interface CurrentStack {
   readonly services: ReadonlyMap<string, StoredService>
-  /** Returns undefined unless the service must be reverted to its previous spec before the next deployment. */
+  /** Finds a healthy task from before a failed update. Returns undefined if the service does not need to be reverted. */
   readonly findHealthyTaskFromBeforeUpdate: (service: string) => Task | undefined
   readonly saved: readonly ServiceSpec[]
   readonly isReady: (name: string) => boolean
-  /** Parses a field of the `stack.tasks` query, such as `web=abc db`, into a map from each service to the text after its `=`. */
+  /** Returns a list of services from the tasks query as a map. For example, `web=abc db` has the keys web and db. */
   readonly list: (member: 'reverts' | 'busy' | 'jams' | 'crowded' | 'revivals') => Map<string, string>
 }
 
@@ -81,7 +81,7 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
   return applyPatch(original, { UpdateConfig, Labels: { [SETTINGS_TO_RESTORE_LABEL]: suspended.join(' ') } })
 }
 
-/** If a failed update must be reverted, returns the spec of the tasks that are still healthy. Otherwise returns undefined. */
+/** Returns the spec to which a failed update is reverted, taken from a healthy task. Undefined if no revert is needed. */
 function findLastHealthySpec({ Spec, PreviousSpec = Spec }: StoredService, stack: CurrentStack) {
   const healthyTask = stack.findHealthyTaskFromBeforeUpdate(Spec.Name)
   if (!healthyTask) return undefined
@@ -96,8 +96,8 @@ function withLivePinAndScale(live: StoredService, saved: ServiceSpec, change: St
 }
 
 /**
- * Returns the script lines that wait for the updated services. This includes services whose `UpdateConfig` is still overridden,
- * because an earlier attempt may have updated them before it stopped at a version conflict.
+ * Returns the script lines that wait for the updated services. An earlier, aborted attempt may have updated some services
+ * already. Those are recognized by their overridden `UpdateConfig`, and are awaited too.
  */
 function requestWaitForUpdates({ services }: CurrentStack, updated: readonly string[]): readonly string[] {
   if (updated.length === 0) return []
@@ -124,8 +124,8 @@ const isCommandService = ({ Spec }: StoredService): boolean => Spec.Name.endsWit
 
 const CHANGES = {
   /**
-   * Returns the specs of the last working release, which are saved so that the new release can be undone. `removed` lists the
-   * services to leave out, because the new release has already created them.
+   * Returns the specs of the last working release, which are saved so that the new release can be undone.
+   * Services that the new release has created (`removed`) are left out.
    */
   note: (now: CurrentStack, { removed = [] }: StackChange) =>
     mapServices(now, live => {
@@ -138,8 +138,8 @@ const CHANGES = {
     mapServices(now, live => (isCommandService(live) ? [] : formatSpec(withOriginalUpdateConfig(live.Spec)))),
 
   /**
-   * Reverts a half-finished, failed update before the next deployment. A swarm updates tasks in any order, so a second broken
-   * release could stop a healthy task while another task is still down from the first release.
+   * Reverts a half-finished, failed update before the next deployment.
+   * A swarm updates tasks in any order, so a second broken release could take down the tasks that are still healthy.
    * The deployment continues even if the reverted service stays unhealthy, because the new release may be the fix.
    */
   revert: (now: CurrentStack) => [
@@ -156,9 +156,9 @@ const CHANGES = {
   ],
 
   /**
-   * Finishes a stuck update by updating the service again, which makes the swarm review all replicas and stop the extra tasks.
-   * After a service has changed, the swarm no longer schedules its pending tasks (see swarmkit's `noSuitableNode`). So a service
-   * with a pending task gets all its tasks replaced, by `ForceUpdate`.
+   * Finishes a stuck update by updating the service again, which makes the swarm stop the extra tasks.
+   * If a task is pending, `ForceUpdate` replaces all tasks.
+   * The swarm would never schedule the pending task once its service has changed (see swarmkit's `noSuitableNode`).
    */
   unjam: (now: CurrentStack) => [
     ...mapServices(now, live => {
@@ -176,9 +176,9 @@ const CHANGES = {
   ],
 
   /**
-   * Restores the `UpdateConfig` that runbook has overridden. Two kinds of service are skipped. For a paused,
-   * unhealthy update, any change would resume the update and stop another task. After an automatic rollback,
-   * a change would erase the rollback status.
+   * Restores the `UpdateConfig` that runbook has overridden. It skips two kinds of service:
+   * - An unhealthy service whose update is paused. Any change would resume the update and stop another task.
+   * - A service that the swarm has rolled back. Any change would erase the rollback status.
    */
   'own-config': (now: CurrentStack) =>
     mapServices(now, live => {
@@ -207,8 +207,8 @@ const CHANGES = {
   ],
 
   /**
-   * Restores the specs that were saved before a release. If the swarm has paused an update to that same spec, the service is
-   * skipped, because resuming the update would stop another task. If no specs were saved, `undoScript` removes the whole stack.
+   * Restores the specs that were saved before a release. If none were saved, `undoScript` removes the whole stack.
+   * A paused update to the saved spec is left alone, because resuming it would stop another task.
    */
   undo: ({ services, saved, list }: CurrentStack, change: StackChange) => [
     ...[...services.keys()].flatMap(name =>

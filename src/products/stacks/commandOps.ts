@@ -33,8 +33,8 @@ export function buildPreReleaseOps(
   const { index, service, text } = command
   const timeLimit = String(spec.timeoutSeconds)
   const ownArgs = [spec.name, CURRENT_RUN_ID, String(index), service.name, text, timeLimit] as const
-  // The deploy script writes the time of the deployment into the folder that it is given. Running a command must not change the
-  // stack's deployment time, so pass the folder of the Compose files instead of the stack's folder.
+  // The deploy script writes a timestamp into the folder that it gets.
+  // Give it the Compose folder, so that this command does not overwrite the deployment time in the stack's folder.
   const allArgs = [...ownArgs, getComposeFolder(spec.name), ...args]
   // Allow twice the timeout, because the script may first have to wait for a command that an earlier run has started.
   const timeoutSeconds = 2 * spec.timeoutSeconds + 600
@@ -45,8 +45,8 @@ export const isCommandOp = (op: Op | undefined): boolean =>
   op !== undefined && 'exec' in op && op.exec.argv[3] === 'runbook-stack-command'
 
 /**
- * Rewrites a Compose file so that its only service is a one-off copy of `service` that runs the command. With several Compose
- * files, the command is set in just one file, because older Docker clients concatenate the commands of merged files.
+ * Rewrites a Compose file so that it runs the command once, in a copy of `service`.
+ * Only one of the stack's files gets the command, because older Docker CLIs concatenate commands when they merge files.
  */
 function turnIntoOneOffJob(json: string, path: string, { service, command }: ReleaseCommand): string {
   const file = JSON.parse(json) as { readonly services: { readonly [name: string]: WrittenService | null } }
@@ -57,7 +57,7 @@ function turnIntoOneOffJob(json: string, path: string, { service, command }: Rel
   const argv = isShellLine ? ['sh', '-c', withStopAtFirstError(command)] : command
   const words = argv.map(word => word.replaceAll('$', '$$$$'))
   const isMainFile = path === service.imageAt.file
-  // No client may reach the copy: it has no port, no alias in a network, and no label that a proxy could read.
+  // Clients must not reach this copy of the service, so it gets no ports, no network aliases and no labels for a proxy.
   const copy = {
     ...others,
     networks: isObject(networks) ? Object.keys(networks) : networks,

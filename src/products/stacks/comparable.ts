@@ -69,7 +69,7 @@ export function withDigest({ spec, digest: imageDigest }: ComparableService): Se
 export const getImageWithDigest = (service: ComparableService): string =>
   withDigest(service).TaskTemplate.ContainerSpec.Image
 
-/** Returns the spec with another number of replicas. Without a number, or if it is not replicated, the spec stays the same. */
+/** Returns the spec with a new replica count. The spec is unchanged if no count is given, or if the service is not replicated. */
 export function changeReplicas(spec: ServiceSpec, Replicas: number | undefined): ServiceSpec {
   if (Replicas === undefined || !spec.Mode.Replicated) return spec
   return { ...spec, Mode: { Replicated: { Replicas } } }

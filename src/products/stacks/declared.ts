@@ -30,10 +30,7 @@ type ObjectSettings = Pick<ManagedObject, 'name' | 'labels' | 'templateDriver'>
 export interface DeclaredStack {
   readonly version: string | undefined
   readonly client: number
-  /**
-   * What `--only` removes from the Compose files: the unselected services, and the secrets and configs that
-   * no selected service uses.
-   */
+  /** The services that `--only` leaves out of the Compose files, together with the secrets and configs that are then unused. */
   readonly omitted: { readonly [section: string]: readonly string[] }
   /** The non-secret variables. Variables are left out if all the services that use them are excluded by `--only`. */
   readonly variables: Texts
@@ -53,12 +50,12 @@ export interface DeclaredStack {
   /** The configs to create. Each config's name ends with a hash of its content. */
   readonly configs: readonly ManagedObject[]
   /**
-   * The networks, secrets and configs that must already exist, because neither this stack nor an earlier stack in the playbook
-   * creates them. Each entry is a kind and a name, such as `network proxy`.
+   * The networks, secrets and configs that must already exist in the swarm, such as `network proxy`.
+   * Objects that an earlier stack in the playbook creates are not listed.
    */
   readonly external: readonly string[]
   /**
-   * A swarm secret that no service uses. It records that this playbook has deployed the stack, and with which registry logins.
+   * A swarm secret that serves only as a record: it says that this playbook deployed the stack, and with which registry logins.
    * Undefined if `--only` selects a part of the stack.
    */
   readonly receipt: ManagedObject | undefined
@@ -233,7 +230,7 @@ function selectServices({ selected, variables, secretVariables }: StackSpec, who
       secrets: wholeStack.secrets.filter(secret => !secrets.includes(secret)).map(({ key }) => key),
       configs: wholeStack.configs.filter(config => !configs.includes(config)).map(({ key }) => key),
     },
-    // Keep a variable that no service uses at all, since another section of the Compose file, such as `networks`, may need it.
+    // Drop only the variables of unselected services. A variable that no service uses may be needed elsewhere, as in `networks`.
     variables: filterByName(
       variables,
       name => isUsedBy(services, name) || !isUsedBy(wholeStack.services, name),

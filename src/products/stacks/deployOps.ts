@@ -37,7 +37,7 @@ export interface Deployment {
    * Existing configs to reuse instead of creating new configs. Maps the name that runbook would have chosen to the existing name.
    */
   readonly adoptedConfigs?: Texts
-  /** Numbers of replicas that replace those of the Compose files, by service. */
+  /** Replica counts that override the counts in the Compose files, by service. */
   readonly replicas?: { readonly [service: string]: Value }
   /** True if an image registry is down. `docker stack deploy` then runs with `--resolve-image=never`. */
   readonly isOffline?: boolean
@@ -67,8 +67,8 @@ export function buildDeployOps(
 }
 
 /**
- * Returns what is needed to run `deployScript`: the operations that come before it (`ops`) and after it (`receiptOps`), its
- * environment, and its arguments except for the first.
+ * Prepares a run of `deployScript`. Returns the script's environment and its arguments, except for the first argument.
+ * Also returns the operations to run before the script (`ops`) and after it (`receiptOps`).
  */
 export function prepareDeployment(
   playbook: string,
@@ -139,8 +139,9 @@ export function prepareDeployment(
 const PATH_OF_ENV_PROGRAM = '"$env"'
 
 /**
- * Renders the shell code that runs Docker's client, `"$@"`, with the variables. Plain ones go through `env`, since a shell keeps
- * names such as UID for itself. Secret ones are exported, so that they stay out of argv.
+ * Renders shell code that runs the Docker CLI (`"$@"`) with the stack's variables in its environment.
+ * Plain variables are set with `env`, because a shell reserves names such as UID.
+ * Secret variables are exported, so that they do not appear on a command line.
  */
 function renderEnvWrapper(names: readonly string[], { secretVariables }: DeclaredStack): string {
   const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
@@ -221,7 +222,7 @@ function addPin(placement: unknown, host: string): unknown {
   return { ...others, constraints: [PIN + host, ...userConstraints] }
 }
 
-/** Adds labels to those of a Compose file, which has them as a list or as a mapping. */
+/** Adds labels to a `labels` value of a Compose file, which may be either a list or a mapping. */
 function addLabels(labels: unknown, added: Texts): unknown {
   return Array.isArray(labels)
     ? [...(labels as unknown[]), ...Object.entries(added).map(label => label.join('='))]
@@ -229,8 +230,8 @@ function addLabels(labels: unknown, added: Texts): unknown {
 }
 
 /**
- * Renders an extra Compose file that points the stack at the configs and secrets that runbook has created. The file ends with an
- * empty `secrets:` section, which a script on the manager fills in, because that script chooses the secrets' names.
+ * Renders an extra Compose file that makes the stack use the configs and secrets that runbook has created.
+ * Its `secrets:` section is left empty. A script on the manager chooses the secrets' names, and appends them.
  */
 function renderExternalConfigsFile(declared: DeclaredStack, existingConfigNames: Texts): string {
   const { version, configs, secrets } = declared

@@ -1,4 +1,4 @@
-// The networks, secrets and configs that a stack expects to find in the swarm.
+// Checks for a stack's external networks, secrets and configs, which must already exist in the swarm.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { isProgramMissing } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'

@@ -1,4 +1,4 @@
-// Judges a service from its spec and its tasks, for deployments, rollbacks, backups and `status` alike.
+// Determines a service's health from its spec and its tasks. Deployments, rollbacks, backups and `runbook status` all use this.
 // The rules follow swarmkit's `manager/orchestrator`: restart/restart.go, update/updater.go, and jobs/.
 import { canonicalJson } from '../../plan/canonical.ts'
 import { getTasksPerNode, listFittingNodes, type PlacementNode } from './compose/placement.ts'
@@ -32,7 +32,7 @@ export interface Circumstances {
   readonly nowMs: number
   /** Time of the stack's last deployment or rollback. Earlier crashes are not blamed on the current release. */
   readonly deployedMs: number
-  /** True if the service has run before: it was only stopped, or a restore has created it again. */
+  /** True if the service is not new: it is being started again after a stop, or recreated by a restore. */
   readonly hasRunBefore?: boolean
   /** The nodes that are up and not drained. Needed only for a global service. */
   readonly nodes?: readonly PlacementNode[] | undefined
@@ -56,9 +56,7 @@ export interface Verdict {
   readonly running: readonly Task[]
   /** The healthy tasks that an update has not replaced yet. */
   readonly older: readonly Task[]
-  /**
-   * Number of restarted tasks that are up, but too briefly to be called healthy. In a crash loop, a task counts after `WATCH_MS`.
-   */
+  /** Number of restarted tasks that are serving, but have not been up long enough to count as healthy. */
   readonly restarted: number
   /** The tasks that are running or starting. */
   readonly live: readonly Task[]
@@ -75,11 +73,11 @@ export interface Verdict {
   /** True while the swarm updates the service or rolls it back, and no new task has failed. */
   readonly isMoving: boolean
   /**
-   * True if the new tasks are healthy, but the swarm does not finish the update. Either `start-first` has left an extra task
-   * running, which may use up the last free capacity, or a temporary conflict over a host port has paused the update.
+   * True if an update is stuck although its new tasks are healthy.
+   * Possible causes are an extra task left by `start-first`, and a brief conflict over a host port that paused the update.
    */
   readonly isJammed: boolean
-  /** True if a `start-first` update could get stuck now, because a replica has two tasks or the swarm is restarting old tasks. */
+  /** True if a `start-first` update could get stuck now, because crashed or old tasks may take the room that new tasks need. */
   readonly mayJam: boolean
   /** What to do before the next deployment: wait for the running update, or revert to the spec of the old tasks. */
   readonly beforeUpdate?: 'wait' | 'revert' | undefined
@@ -89,21 +87,21 @@ export interface Verdict {
 interface Slot {
   readonly state: 'running' | 'finished' | 'starting' | 'abandoned' | 'outdated'
   readonly task: Task | undefined
-  /** True if the slot has a second task, which is either assigned to a node, or pending with the current spec. */
+  /** True if this replica of the service has an extra task. An outdated task that was never assigned to a node does not count. */
   readonly hasSurplus: boolean
   /** The latest unbroken series of crashes, the newest first. */
   readonly allCrashes: readonly Task[]
-  /** The crashes in `allCrashes` of tasks that were created after the last deployment. */
+  /** The crashes that belong to the current release: only tasks that were created after the last deployment count. */
   readonly crashes: readonly Task[]
 }
 
-/** How long a swarm monitors an updated task. Without a health check, a task counts as `running` even just before it crashes. */
+/** How long a swarm monitors an updated task for crashes. Without a health check, the state `running` proves little by itself. */
 const WATCH_MS = 5_000
-/** How long runbook monitors a newly created service. The swarm monitors only updates, and a new service has never run before. */
+/** How long runbook monitors a newly created service for crashes. The swarm itself monitors only updates. */
 const NEW_SERVICE_WATCH_MS = 15_000
-/** Number of crashes that make a loop. A new service may crash while it waits for another, since a swarm starts them in no order. */
+/** Number of crashes that make a crash loop. A few are normal, because a service may start before its dependencies. */
 const MAX_CRASHES = 3
-/** Two crashes count as a crash loop if the two tasks together ran this long. Waiting for a third would delay the release. */
+/** Crashes are slow if the tasks together ran this long. Two slow crashes count as a crash loop, to avoid waiting for a third. */
 const SLOW_LOOP_MS = 20_000
 /** A crash within this time is a crash on startup. The next task must run longer than the crashed task to count as healthy. */
 const EARLY_CRASH_MS = 60_000
@@ -139,8 +137,7 @@ export function judgeService(
   const wanted = spec.Mode.Replicated?.Replicas ?? spec.Mode.ReplicatedJob?.TotalCompletions ?? slots.length
   const isComplete = running.length + finished.length >= wanted && live.length === running.length
   const isDone = isComplete && !isUpdating
-  // The swarm keeps a task with outdated constraints if its node meets the new ones. So compare constraints
-  // only during an update.
+  // Outdated constraints matter only during an update. The swarm keeps a task as long as its node meets the new constraints.
   const isReplaceable = (task: Task): boolean =>
     !hasTemplateOf(spec, task) || ((isUpdating || isPaused) && !hasPlacementOf(spec, task))
   const older = isComplete ? [] : live.filter(task => isUp(task) && isReplaceable(task))
@@ -149,7 +146,7 @@ export function judgeService(
   const hasEndedTask = crashes.length + abandoned.length > 0
   const isStalled = older.length > 0 && unhealthySlots.length > 0
   const isMoving = (isUpdating || older.length > 0) && !isPaused && !hasEndedTask && !unplacedTask
-  // An extra task can block the update forever: the swarm updates slots in random order, and waits for each without a timeout.
+  // An extra task can take the room that another replica's new task needs. The swarm then waits for that new task forever.
   const isBlockedBySurplus =
     slots.some(({ state, hasSurplus }) => state === 'running' && hasSurplus) &&
     (unplacedTask !== undefined || (!isMoving && live.every(isUp)))
@@ -164,7 +161,7 @@ export function judgeService(
     const isReplacing = isMoving && older.length + unhealthySlots.length > 0
     if (isReplacing && updateState === 'rollback_started') return 'wait'
     if (isStalled && updatedTasks.length === 0) return 'revert'
-    // A slot with both an old and a new task counts twice towards the limit per node, and another update would add a third task.
+    // A replica that has both an old and a new task takes up two places on the nodes. Another update would add a third task.
     if (!mayRunOutOfPlaces(spec) || older.length === 0) return undefined
     if (isReplacing) return 'wait'
     return live.length > wanted ? 'revert' : undefined
@@ -304,7 +301,7 @@ export function isAlwaysRestarted(spec: ServiceSpec): boolean {
 function willNotBeRestarted(spec: ServiceSpec, { DesiredState, Status }: Task): boolean {
   const { condition, isLimited } = readRestartPolicy(spec)
   const forbidsRestart = condition === 'none' || (condition === 'on-failure' && Status.State === 'complete')
-  // When the swarm restarts a task, it creates the replacement at once. So a shut-down last task means that it has given up.
+  // The swarm creates a replacement as soon as it shuts down a task. If the newest task is shut down, the swarm has given up.
   const hasUsedUpAttempts = isLimited && DesiredState === 'shutdown'
   return forbidsRestart || hasUsedUpAttempts
 }
@@ -313,7 +310,7 @@ export function hasHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec)
   return ContainerSpec.Healthcheck !== undefined && ContainerSpec.Healthcheck.Test?.[0] !== 'NONE'
 }
 
-/** True if exit code 0 means that the service is done. A port or a health check indicates a server, which must keep running. */
+/** True if the service may exit for good, like a job. A service with a port or a health check counts as a server, and may not. */
 export function mayFinish(spec: ServiceSpec): boolean {
   const isServer = hasHealthCheck(spec) || (spec.EndpointSpec?.Ports ?? []).length > 0
   return isJob(spec) || (readRestartPolicy(spec).condition !== 'any' && !isServer)
@@ -329,11 +326,11 @@ function isCrash(spec: ServiceSpec, task: Task, { nowMs }: Circumstances): boole
   return isRecent && hasFailed && !wasEndedByEngine(task)
 }
 
-/** True if a restarting engine has lost the task's container, or has refused the task while it was not back in the swarm. */
+/** True if the task failed because Docker was restarting: its container was lost, or the node had not rejoined the swarm yet. */
 const wasEndedByEngine = ({ Status: { Err = '' } }: Task): boolean =>
   hasMessage('noContainer', Err) || hasMessage('swarmInactive', Err)
 
-/** True if the slot's only crash was a port conflict. The swarm may reuse an evicted task's port before its container stops. */
+/** True if the only crash was a port conflict. The swarm may start a task before the previous task has released its port. */
 const hasOnlyPortClash = ({ crashes }: Slot): boolean =>
   crashes.length === 1 && /port is already allocated/.test(crashes[0]?.Status.Err ?? '')
 
@@ -344,14 +341,11 @@ const listEarlyCrashLifetimesMs = (crashes: readonly Task[]): readonly number[] 
     .map(({ CreatedAt, UpdatedAt }) => Date.parse(UpdatedAt) - Date.parse(CreatedAt))
     .filter(lifeMs => lifeMs <= EARLY_CRASH_MS)
 
-/** Returns how long a task must run to count as healthy: as long as the longest-lived predecessor that crashed on startup. */
+/** Returns how long a restarted task must run to count as healthy. It must outlast the tasks that crashed on startup. */
 const getRequiredUptimeMs = (crashes: readonly Task[]): number =>
   Math.max(-Infinity, ...listEarlyCrashLifetimesMs(crashes))
 
-/**
- * A crash loop is `MAX_CRASHES` crashes since the deployment, or two or more crashes of tasks that together ran longer than
- * `SLOW_LOOP_MS`. In the second case, the latest crash must have happened after the deployment.
- */
+/** True if a replica keeps crashing since the last deployment. Fewer crashes are needed if each crash takes a long time. */
 function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstances): boolean {
   const lifetimesMs = listEarlyCrashLifetimesMs(allCrashes)
   const isSlowLoop = lifetimesMs.length > 1 && lifetimesMs.reduce((sum, ms) => sum + ms) > SLOW_LOOP_MS
@@ -360,20 +354,20 @@ function isCrashLoop({ allCrashes, crashes }: Slot, { deployedMs }: Circumstance
 }
 
 /**
- * True if a slot's task answers clients. Repeated restarts of Docker can look like a crash loop although the task is fine, so a
- * task in a crash loop counts after it has run for `WATCH_MS`.
+ * True if a replica's task answers clients. A task in a crash loop counts too once it has been up for a few seconds, because
+ * repeated restarts of Docker can look like a crash loop.
  */
 function isServing(slot: Slot, circumstances: Circumstances): boolean {
   if (slot.task === undefined || !isUp(slot.task)) return false
   return !isCrashLoop(slot, circumstances) || getUptimeMs(slot.task, circumstances) >= WATCH_MS
 }
 
-/** True if a slot's task has run for the service's `monitor` time, and clearly longer than its predecessors that crashed. */
+/** True if a task has run long enough to be trusted: for the service's `monitor` time, and longer than any task that crashed. */
 function hasRunLongEnough(service: Service, slot: Slot, circumstances: Circumstances): boolean {
   const { state, task, allCrashes } = slot
   const hasNothingToWatch = state !== 'running' || task === undefined
   if (hasNothingToWatch) return true
-  // A swarm calls a task running only once it is healthy. If nothing speaks against it, the time until then counts as watched.
+  // A known service that has passed its health check without a crash needs less monitoring, so its startup time counts too.
   const hasProvenItself =
     circumstances.hasRunBefore && hasHealthCheck(service.Spec) && allCrashes.length === 0
   if (hasProvenItself && !service.Spec.UpdateConfig?.Monitor)
@@ -394,7 +388,7 @@ function getMonitorMs(
   return Math.min(configuredMs || defaultMs, longestUsefulMs)
 }
 
-/** Describes why a task has ended. A container that is stopped for its health check may exit with 0, and leave no error. */
+/** Describes why a task has ended. Exit code 0 can mean that the container was stopped because its health check failed. */
 function describeEnd(spec: ServiceSpec, { Status: { State, Err } }: Task): string {
   if (State !== 'complete') return Err ?? 'its task was shut down'
   return `its task ended with exit code 0${hasHealthCheck(spec) ? ', as it may when its health check fails' : ''}`
@@ -414,18 +408,15 @@ function getStopGraceMs({ TaskTemplate }: ServiceSpec): number {
   return Number(TaskTemplate.ContainerSpec['StopGracePeriod'] ?? DEFAULT_STOP_NANOSECONDS) / 1e6
 }
 
-/**
- * True while a task shuts down, up to `MAX_STOP_WAIT_MS`. Grace periods may be long, and a task on a dead node stays `running`.
- */
+/** True while a task shuts down. The time is limited, because grace periods may be long and tasks on dead nodes never stop. */
 function isStopping(task: Task, { nowMs }: Circumstances): boolean {
   const isOverdue = nowMs - Date.parse(task.UpdatedAt) > MAX_STOP_WAIT_MS
   return task.DesiredState === 'shutdown' && task.Status.State === 'running' && !isOverdue
 }
 
 /**
- * Finds a task with the current spec for which the swarm finds no node. Tasks with an older spec are about to be replaced anyway.
- * A stopping task may still hold a port or memory that the new task needs, so the new task gets extra time. It gets no extra time
- * if no node meets its constraints, because waiting cannot change that.
+ * Finds a task of the current spec that fits on no node. A new task gets extra time while an old task is stopping, because that
+ * may free a port or memory. There is no extra time if no node meets the constraints.
  */
 function findUnplacedTask(
   spec: ServiceSpec,

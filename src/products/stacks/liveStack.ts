@@ -33,20 +33,20 @@ import { imitateServicesScript } from './shortcuts.ts'
 
 export type LiveStack = Json & {
   /**
-   * The deployed services. If a secret has the desired content, its name appears here without its version suffix, such as `_v2`.
+   * The deployed services. Up-to-date secrets are named without their version suffix (such as `_v2`), as in the desired specs.
    */
   readonly services: { readonly [name: string]: ComparableService }
-  /** Services that the Compose files do not have. */
+  /** Deployed services that are not in the Compose files. */
   readonly extra: readonly string[]
-  /** Secrets and configs that do not exist with the wanted content, as `secret NAME` or `config NAME`. */
+  /** Secrets and configs that are missing or have outdated content, as `secret NAME` or `config NAME`. */
   readonly missing: readonly string[]
   /** Secrets and configs that runbook has created, but that the stack no longer needs, as `secret NAME` or `config NAME`. */
   readonly old: readonly string[]
-  /** The secrets and configs in `old` that no service of the stack still uses. */
+  /** The outdated secrets and configs that no service of the stack uses any more. */
   readonly unused: readonly string[]
   /**
-   * Configs that were created by `docker stack deploy` and already have the desired content, so they can be reused. Maps the name
-   * that runbook would give the config to its actual name. The specs in `services` use runbook's name.
+   * Existing configs from `docker stack deploy` that can be reused, because they have the desired content.
+   * Maps the name that runbook would have chosen to the existing name.
    */
   readonly adoptedConfigs?: Texts
   readonly pins?: { readonly [service: string]: { readonly constraint: string } | null }
@@ -60,8 +60,8 @@ type ServicesArgs = {
   readonly stack: string
   readonly services: readonly string[]
   /**
-   * The secrets that the stack should have. Unless `--only` is used, the first is the unused secret that marks the stack as
-   * deployed by this playbook (`DeclaredStack.receipt`).
+   * The secrets that the stack should have.
+   * Without `--only`, the first secret just records that this playbook deployed the stack.
    */
   readonly secrets: readonly { readonly id: string; readonly name: string; readonly content: Value }[]
   readonly configs: readonly string[]
@@ -123,8 +123,8 @@ export const servicesFact: Fact<LiveStack> = {
 }
 
 /**
- * Returns a map from network ID to name. Docker's network list omits the swarm-scoped `host` and `bridge` networks, so the script
- * prints them separately, on its third and fourth line.
+ * Returns a map from network ID to name. The swarm's `host` and `bridge` networks are read from separate lines of the script's
+ * output, because Docker's network list omits them.
  */
 export function readNetworkNames(listedNetworks: readonly Json[], scriptOutput: readonly string[]): Texts {
   const [_serviceList, _networkList, hostNetwork, bridgeNetwork] = scriptOutput
@@ -229,7 +229,8 @@ function parseConfigRow([contentSha256 = '', ...jsonWords]: readonly string[]) {
  * map from the desired name, which ends with a hash, to the existing name.
  */
 function matchExistingConfigsByContent(rows: readonly string[][], wantedNames: readonly string[]): Texts {
-  // The existing config's template driver is not compared, so try both. `docker stack deploy` would not change the driver either.
+  // A config can be reused whatever its template driver is, so try both drivers.
+  // `docker stack deploy` would not change it either.
   const possibleTemplateDrivers = ['', 'golang']
   const existingByWantedName = rows.map(parseConfigRow).flatMap(({ name, labels, contentSha256 }) =>
     possibleTemplateDrivers
@@ -241,8 +242,8 @@ function matchExistingConfigsByContent(rows: readonly string[][], wantedNames: r
 }
 
 /**
- * Returns a function that hides a value of a deployed service. A value that also occurs in the desired specs becomes the same
- * hash as in the plan. Any other value becomes the word 'other'.
+ * Returns a function that hides a deployed service's values, which may be secret, but keeps them comparable with the plan.
+ * An expected value becomes the same hash as in the plan. Any other value becomes the word 'other'.
  */
 function createValueHasher(
   { marks, templates, lacksSecrets }: ServicesArgs,
@@ -265,8 +266,7 @@ function createValueHasher(
 }
 
 /**
- * True if `value` could be the template with its secret placeholders filled in. Only the text before the first placeholder and
- * after the last placeholder is compared.
+ * True if `value` could be `template` with its secrets filled in. Only the fixed text at the start and at the end is compared.
  */
 function fitsTemplate(value: unknown, template: string): boolean {
   const [start = '', ...rest] = splitAtPlaceholders(template)
@@ -304,8 +304,8 @@ export function servicesQuery(topology: Topology, spec: StackSpec, manager: Host
 }
 
 /**
- * Returns the check that the outdated secrets and configs in `among` have been removed. The check ignores other objects, which
- * may have become outdated since the plan was made, for example because a secret was rotated.
+ * Returns a check that the given secrets and configs have been removed.
+ * Objects that became outdated after planning, such as a rotated secret, do not fail the check.
  */
 export function buildObjectsGoneCheck(services: TypedQuery<LiveStack>, among: readonly string[]): Check {
   return { ...services, args: { ...(services.args as ServicesArgs), among } as Json, is: { old: [] } }

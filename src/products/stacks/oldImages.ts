@@ -1,4 +1,4 @@
-// The images of earlier releases, which Docker never removes.
+// Finds the images of a stack's earlier releases, so that they can be deleted. Docker never deletes them by itself.
 
 /**
  * Prints a row for each image, followed by all names of the form NAME:TAG@DIGEST. `--all` is needed because
@@ -41,7 +41,7 @@ function parseListing(listing: string) {
 }
 
 /**
- * Returns the local images that can be deleted: other versions of the images in `released`, unless they are in `alsoKept`.
+ * Returns the local images that can be deleted, because they are unneeded versions of a released image.
  * @param listing the output of `LIST_IMAGES`
  */
 export function listOldImages(

@@ -34,10 +34,7 @@ export type ReleaseContent = {
   readonly fingerprint: string
   /** Set for a rollback: the number of the earlier release whose specs were deployed again. */
   readonly returnsTo?: number
-  /**
-   * True if a repair has just redeployed the current release, which was not a rollback. This release is then
-   * not a rollback either.
-   */
+  /** True if a repair has redeployed the current release unchanged. The flag keeps that from being mistaken for a rollback. */
   readonly isRepeat?: boolean
 }
 
@@ -56,10 +53,7 @@ export type Release = ReleaseContent & {
   readonly objects?: readonly string[]
   /** The `beforeRelease` commands that were started for this release. `text` has the form `SERVICE: COMMAND`. */
   readonly commands?: readonly { readonly text: string; readonly hasSucceeded: boolean }[]
-  /**
-   * One entry for each volume that was restored while this release was current. The entry has the images that the services ran
-   * when the backup was made.
-   */
+  /** For each volume that was restored during this release, the images that the services ran when the volume was backed up. */
   readonly restoredImages?: readonly Texts[]
 }
 
@@ -70,7 +64,7 @@ export interface ApiConfig {
 
 const MAX_UNZIPPED_BYTES = 32 * 2 ** 20
 
-/** @throws Error if the config's data is no gzip, or too large */
+/** @throws Error if the config's data is not valid gzip, or is too large */
 export function unzipConfigData({ Spec }: ApiConfig, report?: ReportBadFile): string {
   const zipped = Buffer.from(Spec.Data ?? '', 'base64')
   try {
@@ -81,7 +75,7 @@ export function unzipConfigData({ Spec }: ApiConfig, report?: ReportBadFile): st
   }
 }
 
-/** Splits saved specs into lines, one for each service. @throws Error if one of them is no spec */
+/** Splits saved service specs into one line per service. Throws if a line is not a valid spec. */
 export function splitSavedSpecs(text: string, file: string, report?: ReportBadFile): readonly string[] {
   const lines = text.split('\n').filter(Boolean)
   if (lines.every(line => parseOrReport('serviceSpec', line, file, report))) return lines
@@ -204,10 +198,7 @@ export function isOverridden(release: Release, name: string): boolean {
   return Object.hasOwn(release.given, name) || isRollback(release)
 }
 
-/**
- * For a variable that was overridden in this release, returns the value that the playbook had then. Undefined
- * if that was not recorded.
- */
+/** Returns the value that the playbook had for a variable when this release overrode it. Undefined if that was not recorded. */
 export function findOverriddenValue(release: Release | undefined, name: string): string | undefined {
   return getOwn(release?.overridden ?? {}, name)
 }
@@ -229,8 +220,8 @@ export function judgeReleasedValue(
   if ((getOwn(present.variables, name) ?? ownValue) === ownValue) return 'none'
   const overridden = findOverriddenValue(present, name)
   if (overridden !== undefined) return overridden === ownValue ? 'stays' : 'edited'
-  // The release has not recorded the playbook's value, so compare with the last release that used the playbook's value. If that
-  // differs, the playbook was edited, but it is unknown whether that happened before or after the override.
+  // The playbook's value at the time of the override is unknown, so use the last release without an override as the reference.
+  // A different value there means that the playbook was edited, but not when.
   const lastFromPlaybook = newestFirst?.find(one => one.number < present.number && !isOverridden(one, name))
   return getOwn(lastFromPlaybook?.variables ?? {}, name) === ownValue ? 'stays' : 'undecided'
 }
@@ -253,8 +244,8 @@ export const isSameImage = (one: string, other: string): boolean =>
   one === other || one.startsWith(`${other}@`) || other.startsWith(`${one}@`)
 
 /**
- * True if the service's `beforeRelease` command, such as a database migration, has to run again. That is the case when restored
- * data was backed up under a different image than the current image, until the command next succeeds.
+ * True if the service's `beforeRelease` command, such as a database migration, has to run again.
+ * That is needed after a restore of data that was backed up under a different image.
  */
 export function isAheadOfData(newestFirst: readonly Release[], service: string): boolean {
   const image = newestFirst

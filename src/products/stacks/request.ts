@@ -9,13 +9,15 @@ import type { StackSpec } from '../../playbook/stacks.ts'
 const URL_ALONE = /^https?:\/\/\S+$/
 const TIMEOUT_SECONDS = 10
 const MAX_REASON_LENGTH = 200
-/** Time that an application gets to serve, once its tasks run. */
+/** How long an application may take to answer requests, once its tasks are running. */
 export const SERVED_WITHIN_SECONDS = 60
 
 /** Arguments: stack, command. Prints the command's last error, without curl's advice on certificates, and then its exit code. */
 const REQUEST_SCRIPT = `shift
 { timeout -k 1 ${TIMEOUT_SECONDS} "$@" 2>&1 >/dev/null </dev/null; printf '\\n%s\\n' $?; } | grep . | sed '/^More details here: /,/^[0-9][0-9]*$/{/^[0-9][0-9]*$/!d;}' | tail -n 2`
-/** The endings for which no public authority issues a certificate (RFC 6761, 6762 and 8375), and others that are used in private. */
+/**
+ * Matches private domain names, such as `.local`, which get no public certificates. Some are reserved by RFC 6761, 6762 and 8375.
+ */
 const PRIVATE_NAME =
   /\.(localhost|local|test|example|invalid|internal|arpa|lan|home|corp|intranet|private|localdomain)$/
 

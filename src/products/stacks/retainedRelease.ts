@@ -66,8 +66,8 @@ export const retainedReleaseFact: Fact<RetainedRelease> = {
 }
 
 /**
- * Returns a function that converts specs for comparison. It replaces each possibly secret value with a number, such as `#3`, and
- * equal values get the same number. A hash is not used, because a weak password could be guessed from it.
+ * Returns a function that hides the secrets in specs, but keeps the specs comparable.
+ * Each possibly secret value becomes a number such as `#3`. A hash would let a weak password be guessed.
  */
 function createComparableConverter({ stack, scaled: autoscaled }: RetainedReleaseArgs, networkNames: Texts) {
   const numbersOfSecrets = new Map<string, string>()

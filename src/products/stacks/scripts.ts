@@ -1,4 +1,4 @@
-// The shell scripts that read and deploy stacks on a manager. Secrets come in the environment.
+// The shell scripts that read and deploy stacks on a manager. Secrets are passed in environment variables.
 import { CAUSE_PREFIX } from '../../plan/failureCause.ts'
 import { embedScript } from '../../embed/script.ts'
 import { BINARY_MARK } from '../../plan/exactFile.ts'
@@ -40,8 +40,11 @@ if [ -e "$1" ]; then echo unfinished; else echo; fi
 case $answers in *'"Mode":{"Global'*) api http://localhost/nodes ;; esac`
 
 /**
- * Arguments: stack, its folder, the folder of its undo records. Prints one line each: services, tasks, the present time and that of
- * the last deployment, `unfinished` if that deployment has not come up, and the nodes if a service is global.
+ * Prints the state of a stack. Arguments: STACK STACK-FOLDER UNDO-FOLDER. The output has one line each for:
+ * - the services, and the tasks
+ * - the current time with the time of the last deployment
+ * - the word `unfinished`, if that deployment never became healthy
+ * - the nodes, if a service is global
  */
 export const tasksScript = `${API}
 ${UNDO_RECORD_FUNCTIONS}
@@ -141,7 +144,7 @@ let_update_begin`
 
 export const secretScript = embedScript('products/stacks/createSecret.sh', STACK_CONSTANTS)
 
-/** Arguments: name, then flags. The content is on standard input. */
+/** Creates a swarm config from standard input, unless the config exists. Arguments: NAME FLAG… */
 export const configScript = `name=$1
 shift
 docker config inspect "$name" >/dev/null 2>&1 || docker config create "$@" "$name" -`
@@ -160,7 +163,7 @@ export const deployScript = embedScript('products/stacks/deploy.sh', STACK_CONST
 
 export const beforeReleaseScript = embedScript('products/stacks/beforeRelease.sh', STACK_CONSTANTS)
 
-/** Prints the last lines of `$task` and of its health check, and ends with 1. */
+/** Prints the last log lines of the task `$task` and the output of its failed health check. Always exits with 1. */
 export const SHOW_FAILED_TASK = `[ "$task" != - ] || exit 1
 timeout 10 docker service logs --raw --tail 10 "$task" >&2
 for container in $(docker ps --all --quiet --filter "label=com.docker.swarm.task.id=$task"); do

@@ -85,8 +85,8 @@ interface WantedObjects {
 }
 
 /**
- * Returns a batchable replacement for `servicesScript`. It falls back to the script if the stack may have a secret or config that
- * was created outside runbook, because the script checks whether such an object can be reused.
+ * Returns a faster replacement for `servicesScript`, which can share a `curl` process with other queries.
+ * The script is still needed if a secret or config may have been created outside runbook, to check whether it can be reused.
  */
 export function imitateServicesScript(
   stack: string,
@@ -136,8 +136,8 @@ function parseSpecs({ body }: HttpResponse): readonly ObjectSpec[] | undefined {
 const withFinalNewline = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
 
 /**
- * Returns the line that the shell function `list_secrets` prints for a secret, which says whether the secret has the desired
- * content. Returns undefined for a secret that runbook did not create.
+ * Returns a line that says whether a secret has the desired content, in the format of the shell function `list_secrets`.
+ * Returns undefined for a secret that runbook did not create.
  */
 function reportWhetherSecretChanged({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
   const { 'runbook.check': storedHash, 'runbook.id': id } = Labels

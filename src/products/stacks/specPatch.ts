@@ -15,7 +15,7 @@ export function parseExactly(text: string): unknown {
   )
 }
 
-/** Adds one to an integer of any size that `parseExactly` has read. */
+/** Adds one to an integer from `parseExactly`, which may be too large for a JavaScript number. */
 export const increment = (count = 0): object => JSON.rawJSON(String(BigInt(JSON.stringify(count)) + 1n))
 
 export const formatSpec = (spec: ServiceSpec): string => JSON.stringify(spec)

@@ -38,7 +38,7 @@ export type Progress = {
   readonly older?: number
   /** Number of tasks that were restarted after a crash, and have not been up long enough to count as `running`. */
   readonly restarted?: number
-  /** The error of the newest task that has one, while the service is not ready. */
+  /** The most recent task error. Set only while the service is not ready. */
   readonly error?: string
   /** True if a task has ended and the swarm will not restart it. */
   readonly isAbandoned?: true
@@ -48,10 +48,7 @@ export type Progress = {
   readonly isMoving?: true
   /** True if the service must be reverted to the spec of its old tasks before it is deployed again. */
   readonly needsRevert?: true
-  /**
-   * The nodes with running tasks of this service. Set only if the restart policy does not guarantee that a
-   * stopped task is restarted.
-   */
+  /** The nodes on which a stopped task of this service might never be restarted, because of the service's restart policy. */
   readonly fragileOn?: readonly string[]
   /** For each task that should be running, its node and the placement constraints with which it was started. */
   readonly tasks?: readonly { readonly node: string; readonly placement: Json & Placement }[]
@@ -59,7 +56,10 @@ export type Progress = {
 
 type ReleaseState = {
   readonly ready: boolean
-  /** True if redeploying the same specs may fix a service, and would not stop healthy tasks of another service. */
+  /**
+   * True if it is useful and safe to deploy the stack again.
+   * A redeployment can fix a failed service, but it may also stop the healthy tasks of other services.
+   */
   readonly mayRetry: boolean
   /** True if the last deployment has started, but runbook has never seen its services become healthy. */
   readonly isUnfinished: boolean
@@ -81,17 +81,17 @@ type StackTasks = Partial<ReleaseState> & {
    * shell scripts can read them.
    */
   readonly unready?: string
-  /** The services that must be reverted before the next deployment, as `SERVICE=TASK-ID`. The task still runs the old spec. */
+  /**
+   * The services to revert before the next deployment, as `SERVICE=TASK-ID`. The id names a task that still runs the old spec.
+   */
   readonly reverts?: string
   /** The services whose current update must finish before the next deployment starts. */
   readonly busy?: string
   /** The services for which a `start-first` update could get stuck. An undo updates them with `stop-first` instead. */
   readonly crowded?: string
-  /**
-   * The services whose update is stuck. An entry is `SERVICE=pending` if a task fits on no node, and otherwise just `SERVICE`.
-   */
+  /** The services whose update is stuck. A service's name is followed by `=pending` if one of its tasks fits on no node. */
   readonly jams?: string
-  /** The services that lack a task because the swarm stopped restarting it. Only tasks from before the last deployment count. */
+  /** The services with a task that the swarm has stopped restarting. Tasks of the latest deployment are ignored. */
   readonly revivals?: string
 }
 
@@ -219,8 +219,8 @@ const hasSwarmRolledBack = (services: readonly Verdict[]): boolean =>
 function mayRedeploymentHelp(services: readonly Verdict[]): boolean {
   const wouldStopHealthyTasks = services.some(isStalledByNewTasks)
   if (wouldStopHealthyTasks) return false
-  // After the swarm has rolled back a service, the rollback status stays until the next deployment. Without redeploying, runbook
-  // would see that old status while it waits, and report the release as failed.
+  // Redeploy after an automatic rollback, because only a deployment clears the rollback status.
+  // That stale status would make runbook report the release as failed.
   const isStuckAfterRollback = hasSwarmRolledBack(services) && !services.every(isReady)
   return isStuckAfterRollback || services.some(({ mayNotRecoverAlone }) => mayNotRecoverAlone)
 }

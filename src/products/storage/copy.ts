@@ -5,7 +5,7 @@ import type { Command, Json, Value } from '../../plan/step.ts'
 import { buildCompareScript, buildCopyScript } from './copyScripts.ts'
 import type { DirectStorage } from './target.ts'
 
-/** Describes how a script on a registry host locates the storage that the running registry uses, in order to copy from it. */
+/** The storage from which images are copied, and how a script on a registry host finds that storage. */
 export interface CopySource {
   readonly product: 'registry' | 'dtr'
   /** Shell code that locates the old storage. oldStorage.sh describes what the code must do. */
@@ -65,8 +65,8 @@ export function describeComparison(answer: Comparison | null | undefined): strin
 }
 
 /**
- * Builds the command that copies images from the old storage to `target`. `extent` selects whether to copy just the layers or
- * everything. Without `extent`, the command compares the two storages instead of copying.
+ * Builds the command that copies images from the old storage to `target`, or that compares the two storages.
+ * @param extent what to copy. If it is omitted, the command only compares.
  */
 export function buildStorageCommand(
   { product, findOld, login }: CopySource,

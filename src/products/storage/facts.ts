@@ -99,7 +99,7 @@ const exportContentsFact: Fact<{ readonly hasImages: boolean; readonly isEmpty: 
     'Whether an NFS export still has images: {hasImages}, and {isEmpty} if it has none. Both are false if the export cannot be mounted.',
   scope: 'cluster',
   silence: {
-    // Recognizes an NFS server that did not respond. This applies only to the query for a former export, which passes `seconds`.
+    // Detects an NFS server that did not respond. Only the query for a former export has a time limit (`seconds`) to detect that.
     isShownBy: ({ hasImages, isEmpty }, args) =>
       !hasImages && !isEmpty && getProperty(args, 'seconds') !== undefined,
   },

@@ -36,8 +36,9 @@ const AS_OWNER = embedScript('products/storage/asOwner.sh')
 export const deleteMarkerScript = `${AS_OWNER}\nas_owner "\${1%/*}" rm -f "$1"`
 
 /**
- * Script that prints `markers` if an NFS export has marker files of this cluster, and `images` if a registry has written to it.
- * Usage: `SERVER EXPORT OPTIONS CLUSTER [SECONDS]`. Exits with 32 if the export cannot be read in that time: 124 would count as no answer.
+ * Script that tells what an NFS export contains: it prints `markers` for this cluster's marker files, and `images` for images.
+ * Arguments: SERVER EXPORT OPTIONS CLUSTER [SECONDS].
+ * A timeout exits with 32, like a failed mount, because runbook would treat the usual code 124 as a failed query.
  */
 export const nfsRemainsScript = `timeout "\${5:-20}" unshare --mount sh -c '
 mount --make-rprivate / && mount -t nfs -o "\${3:+$3,}ro" "$1:$2" /mnt && names=$(ls -A /mnt) || exit 32

@@ -48,8 +48,8 @@ export function toDirectlyAccessibleStorage(storage: StorageSpec): DirectStorage
 }
 
 /**
- * Builds shell code that runs before read-only queries, and tests once whether the storage's file server responds. If it does
- * not, the code sets `$silent_storage`. The queries then fail at once, instead of a dozen queries each waiting for a timeout.
+ * Builds shell code that tests once whether the storage's file server responds, and sets `$silent_storage` if it does not.
+ * The queries that follow can then fail at once, and need not each wait for a timeout.
  */
 export function buildSilentServerGuard({ storage: spec, dtr }: Pick<Topology, 'storage' | 'dtr'>): string {
   const target = toDirectlyAccessibleStorage(spec)
@@ -85,7 +85,10 @@ export function listMarkerFilesCommand(
   return buildStorageAccessCommand('read', target, [cluster, ...markersToFetchByName])
 }
 
-/** Builds the command that writes a host's marker file. With `isShared`, other clusters may use the same storage. */
+/**
+ * Builds the command that writes a host's marker file to the storage.
+ * @param isShared true if other clusters may use the same storage
+ */
 export function writeMarkerFileCommand(
   target: DirectStorage,
   cluster: string,

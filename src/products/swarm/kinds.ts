@@ -2,7 +2,7 @@ import type { KindDoc } from '../../plan/kind.ts'
 
 const ADMIN_GUIDE = 'https://docs.docker.com/engine/swarm/admin_guide/'
 
-/** Docs of the steps by which a node departs, which are the same with and without UCP. */
+/** Documentation of the steps that remove a node from the swarm. They are the same with and without UCP. */
 export const departurePages = {
   drain: {
     title: 'Drain a swarm node before it is removed',

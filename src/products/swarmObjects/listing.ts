@@ -1,4 +1,4 @@
-// The services, networks, configs and secrets of a swarm, whoever has made them. Each is known as `KIND NAME`.
+// Lists all services, networks, configs and secrets of a swarm. Each is identified by its kind and name, such as `network proxy`.
 import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { parseJson } from '../../os/text.ts'
@@ -26,8 +26,8 @@ export interface ListedNetwork extends ApiNetwork {
 type SwarmObject = { readonly stack: string; readonly needs?: ServiceNeeds }
 
 /**
- * These two patterns match runbook's own swarm objects, which are left out of the listing: its bookkeeping of releases, volumes
- * and registry logins, and the temporary services and networks of a run.
+ * These two patterns match the swarm objects that runbook creates for its own bookkeeping or for temporary use.
+ * Such objects are left out of the listing.
  */
 const OWN_LABEL = /(^|,)runbook\.(release|volume)=/
 const OWN_NAME = /^runbook-(loader|temporary)|_runbook_v\d+$/

@@ -351,7 +351,7 @@ export function ucpPingQuery({ controllerPort }: UcpSpec, host: HostName) {
   return factQuery(ucpPingFact, host, { port: controllerPort })
 }
 
-/** Keys that runbook's own checks read. Their sections hold no secrets, and all checks of such a section share one query. */
+/** The UCP settings that runbook's own checks read. Their sections hold no secrets, so one query can fetch a whole section. */
 const SHARED_KEYS = [
   'scheduling_configuration.enable_admin_ucp_scheduling',
   'trust_configuration.require_content_trust',

@@ -33,7 +33,7 @@ export const repairCommands = [
 export const retryableErrors = {
   /** After this error the etcd repair restarts Docker once and tries again. */
   etcd: 'OCI runtime create failed',
-  /** After these errors the repair restarts the container of UCP's auth store and tries again. */
+  /** After these errors, the repair restarts UCP's user database and tries again. */
   authStore: 'unable to connect to database cluster|connection reset by peer',
 } as const
 

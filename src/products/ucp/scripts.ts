@@ -10,7 +10,7 @@ export const UCP_LOGIN_SCRIPT = embedScript('products/ucp/logIn.sh', { LOGIN_REF
 
 /**
  * Logs in to UCP with the credentials on stdin, then runs curl with the token. Arguments: PORT CURL-ARGUMENTS…
- * Without a token, it prints the reason and exits with 0, so that no fallback tries the login again.
+ * A failed login prints the reason but exits with 0, so that runbook does not try the login again.
  */
 export const CURL_AS_ADMIN_SCRIPT = `body=$(cat)
 fail_login() { echo "$1"; exit 0; }

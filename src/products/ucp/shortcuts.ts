@@ -79,7 +79,10 @@ export function imitateUcpConfigScript(port: string, section: string): Shortcut 
   }
 }
 
-/** A failed login fails all queries at once, without a fallback to the script. Repeating it could lock the account, and a UCP without quorum is slow to answer. */
+/**
+ * Turns a failed login into a failure of all queries, so that the login is not retried.
+ * Retries could lock the account, and are slow if UCP has no quorum.
+ */
 function reportFailedLoginAsScriptWould(stdout: string): Exit | undefined {
   const hasLoginFailed = stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
   const curlHttpErrorCode = 22

@@ -2,7 +2,7 @@
 // when they initialize an empty volume.
 
 export interface Account {
-  /** The variables with the password, each of which also has a `_FILE` form. */
+  /** The environment variables that may hold the password. Each also has a variant that ends in `_FILE`. */
   readonly passwords: readonly string[]
   /** The variables with the user's name. */
   readonly users: readonly string[]

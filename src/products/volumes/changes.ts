@@ -21,15 +21,12 @@ import { countDockerApiLists, splitDockerApiLists } from './facts.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { RESTART_LABEL, userSpecsScript } from './scripts.ts'
 
-/** Use this as the `host` of a 'pin' change to pin the service to whichever node its task is running on. */
+/** A placeholder for a host name. It pins a service to whichever node its task is running on. */
 export const NODE_OF_RUNNING_TASK = '.'
 
 export type ServiceChange = { readonly stack: string; readonly service: string } & (
   | { readonly change: 'pin'; readonly host: HostName }
-  /**
-   * Stops the service, and labels it to restart on `host`. A running service that is already pinned to a node
-   * restarts on that node.
-   */
+  /** Stops the service, and saves in a label that it must restart on `host`. An existing pin to a node takes precedence. */
   | { readonly change: 'hold'; readonly host: HostName; readonly constraints?: readonly string[] }
   | { readonly change: 'start' | 'release' }
   | ({
@@ -69,8 +66,8 @@ function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: s
 }
 
 /**
- * Scales the service to 0, and saves its replica count and node in a label. The constraint that pins it to a node is removed
- * while it is stopped, so that the swarm can schedule it afresh.
+ * Stops the service by scaling it to 0. Its replica count and node are saved in a label, for the restart.
+ * Its pin to a node is removed in the meantime, so that the swarm can schedule it afresh.
  */
 function stopAndLabelForRestart(spec: ServiceSpec, request: StopRequest): ServiceSpec {
   const replicasAfterRestart = readRestartLabel(spec).savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
@@ -84,8 +81,7 @@ function chooseHostToRestartOn(spec: ServiceSpec, request: StopRequest): HostNam
   const isMovingWithVolume = request.constraints !== undefined
   const wasUnpinnedByEarlierStop = readRestartLabel(spec).savedHost !== undefined
   if (isMovingWithVolume || wasUnpinnedByEarlierStop) return request.host
-  // Prefer the node to which the service is pinned now. A resumed restore stops its services again, and by then a service may
-  // have moved with its volume to a different node than the plan says.
+  // Trust the service's current pin over the plan. If a restore is resumed, the service may already have moved to another node.
   const currentHost = findPin(spec)
   return currentHost ?? request.host
 }
@@ -100,7 +96,7 @@ const DEFAULT_HEALTH_INTERVAL_NS = 30 * SECOND_NS
  */
 function hastenFirstHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec) {
   const { Test = [], Interval, StartPeriod } = ContainerSpec.Healthcheck ?? {}
-  // Skip a health check that is defined in the image, because the image may set a longer start period.
+  // If the health check comes from the image, leave it unchanged, because the image may set a longer start period.
   if (Test.length < 2) return {}
   return {
     Healthcheck: {
@@ -111,15 +107,15 @@ function hastenFirstHealthCheck({ TaskTemplate: { ContainerSpec } }: ServiceSpec
 }
 
 /**
- * Returns the spec of a temporary copy of the service, which loads a dump and which no client can reach. With `isIsolated`, the
- * copy is attached to a private network that has the same name as the copy.
+ * Returns the spec of a temporary copy of the service, which loads a dump. No client can reach the copy.
+ * With `isIsolated`, the copy gets a private network of its own.
  */
 function copyServiceForLoadingDump(spec: ServiceSpec, request: ChangeOfKind<'loader'>, Name: string) {
   const Mounts = listLoaderMounts(spec.TaskTemplate.ContainerSpec.Mounts ?? [], request)
   const privateNetwork = { Target: Name }
   const TaskTemplate = {
-    // Speed up the health check only for known databases. An image may start a temporary server to initialize its volume, and an
-    // early check could pass against that server. The scripts can detect such a server only for the databases that they know.
+    // An early health check could pass against the temporary server that an image starts to initialize its volume.
+    // runbook can detect that server only for known databases, so only those get the faster health check.
     ContainerSpec: { Labels: null, Mounts, ...(request.isKnownServer && hastenFirstHealthCheck(spec)) },
     Networks: request.isIsolated ? [privateNetwork] : null,
     RestartPolicy: { Condition: 'none' },

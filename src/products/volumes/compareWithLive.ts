@@ -3,14 +3,14 @@
 import { SERVERS } from './databases.ts'
 
 /**
- * For a backup up to this age, it is suspicious if the live service has twice as much data. For an older
- * backup, that may be growth.
+ * Maximum age of a backup that should still resemble the live data.
+ * If the live service has twice as much data as such a backup, that is suspicious. After a longer time, it may be growth.
  */
 const FRESH_SECONDS = 3600
 
 const RECOGNIZED_SERVERS = Object.entries(SERVERS).filter(([, { files }]) => files.length > 0)
 
-/** The constants by which scripts recognize a server from its arguments, or from the files in its volume. */
+/** Patterns with which shell scripts recognize a database server, either by its command line or by the files in its volume. */
 export const SERVER_CONSTANTS = {
   TEMPORARY_SERVERS: Object.values(SERVERS)
     .flatMap(({ temporaryServer }) => temporaryServer ?? [])

@@ -1,5 +1,7 @@
-// The databases that a playbook names in one line. The commands follow the variables and entrypoints of the official images:
-// github.com/docker-library/{postgres,mysql,redis,mongo}, github.com/MariaDB/mariadb-docker and github.com/valkey-io/valkey-container.
+// Built-in commands for well-known databases, such as PostgreSQL.
+// They follow the variables and entrypoints of the official images:
+// github.com/docker-library/{postgres,mysql,redis,mongo}, github.com/MariaDB/mariadb-docker and
+// github.com/valkey-io/valkey-container.
 import { embedScript } from '../../embed/script.ts'
 import type { DatabaseName, VolumeDecision } from '../../playbook/stacks.ts'
 import { withStopAtFirstError } from '../../steps/language/stopAtFirstError.ts'
@@ -19,8 +21,8 @@ export interface DumpCommands {
   readonly count: string
   readonly unit: string
   /**
-   * Lists the database's contents, such as tables and row counts, in the format that inventory.sh describes. `$IS_COPY` is set
-   * when it runs in the temporary service that loads a dump. It is '' if the playbook has its own dump commands.
+   * A command that lists the database's tables and row counts (see inventory.sh), or '' if the playbook has its own dump
+   * commands. `$IS_COPY` tells the command that it runs in the temporary service that loads a dump.
    */
   readonly inventory: string
   /** Exits with 0 once the database server accepts queries. It is '' if the only way to find out is to try a dump. */
@@ -32,7 +34,9 @@ export interface DumpCommands {
   readonly check: string
 }
 
-/** Larger tables are only counted, since a checksum costs the live server as much as a dump. */
+/**
+ * Maximum size of a table that gets a checksum. A checksum loads the server as much as a dump, so larger tables are only counted.
+ */
 const CHECKSUM_BYTES = 256 * 1024 ** 2
 
 /** @param script lists a database's tables, and computes checksums for tables up to the size `$checksum_bytes` */
@@ -107,7 +111,7 @@ run_js "for (const database of listDatabases()) for (const { name, type } of lis
   if (type != 'view' && !database.getCollection(name).validate().valid) { print('error in', database.getName(), name); quit(2) }"`,
 }
 
-/** The files with settings that a server keeps in its volume. They come back with its dump. */
+/** The settings files in a database server's volume. They are restored together with the dump. */
 interface Settings {
   /** The `find` expression that selects the settings files, such as `-name *.conf`. */
   readonly tests: string
@@ -128,8 +132,8 @@ export interface Server {
    */
   readonly commentMark: string
   /**
-   * Patterns for `find -name`, by which a test restore recognizes a volume of this database. Empty if another entry in `SERVERS`
-   * already has the same patterns, as MariaDB does for MySQL.
+   * File name patterns (for `find -name`) that identify a volume of this database in a test restore.
+   * Empty if another database's patterns already cover it: MariaDB and MySQL have the same files.
    */
   readonly files: readonly string[]
   /**

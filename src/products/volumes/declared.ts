@@ -18,8 +18,8 @@ export interface Volume {
   /** The volume's name in Docker, such as 'shop_orders', or the host path of a bind mount. */
   readonly name: string
   /**
-   * The stack whose playbook entry configures this volume, or else the first stack that mounts it. `key` is the volume's name in
-   * that stack's Compose files.
+   * The stack that configures this volume in the playbook. If no stack does, it is the first stack that mounts the volume.
+   * `key` is the volume's name in that stack's Compose files.
    */
   readonly stack: StackSpec
   readonly key: string
@@ -62,8 +62,8 @@ function toVolume(mounts: readonly Mount[]): Volume | undefined {
 }
 
 function hasOneCopyWorthKeeping({ decision: policy, external }: Mount, services: Volume['users']): boolean {
-  // The playbook may not say how to back up the volume. Then do not assume that its data is on one node if the volume is external
-  // (any driver), a bind mount (maybe a network share), or used by several replicas (maybe one copy each).
+  // A volume's data is not always on a single node. An external volume or a bind mount may be on a network share, and several
+  // replicas may each have a copy. Such a volume is tracked only if the playbook backs it up.
   const hasOneCopy = !external && services.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
   return !policy?.disposable && (hasOneCopy || isBackedUp(policy))
 }
@@ -106,8 +106,8 @@ export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
   (decision?.database ?? decision?.copy ?? decision?.dump) !== undefined
 
 /**
- * Runbook saves each volume's node in a swarm config that belongs to a stack. This placeholder is used instead of the stack's
- * name if the config must survive `docker stack rm`.
+ * Placeholder for "belongs to no stack".
+ * A swarm config that records a volume's node gets this owner in order to survive `docker stack rm`.
  */
 export const NO_STACK = '-'
 
@@ -150,7 +150,7 @@ export function listDumpSecrets(topology: Topology, volume: Volume): readonly st
   return listStackSecrets(topology, findDumpingService(volume)?.stack ?? volume.stack)
 }
 
-/** Lists the volumes that are backed up by a dump, each with the full name of its server. */
+/** Lists the volumes that are backed up by a dump, each with the full name of the service that runs its database. */
 export function listDatabases(topology: Topology) {
   return listVolumes(topology).flatMap(volume => {
     const server =

@@ -21,7 +21,7 @@ export type Copy = {
   readonly born: number
   readonly isFilled: boolean
   readonly isRestored?: true
-  /** True if the restored data could not be confirmed in the running service after a restore, and no dump has been made since. */
+  /** True if a restore could not confirm that the running service has the restored data. The next dump clears this flag. */
   readonly isUncounted?: true
 }
 
@@ -46,8 +46,8 @@ export const copiesFact: Fact<readonly Copy[]> = {
 }
 
 /**
- * The same query about all volumes is looked up once per volume. Its lookup key is long, and caching the query's arguments avoids
- * building that key each time.
+ * These caches speed up planning, which looks up the same query once per volume.
+ * Reusing the query's arguments avoids building its long lookup key each time.
  */
 const copiesArgsCache = new WeakMap<Topology, readonly string[]>()
 const usageArgsCache = new WeakMap<Topology, VolumeUsageArgs>()
@@ -60,8 +60,8 @@ export function volumeCopiesQuery(topology: Topology, host: HostName) {
 }
 
 /**
- * Summarizes the anonymous volumes that a service's tasks have had at one mount path. `hasData` is true if a current task still
- * mounts such a volume, and any task has written to such a volume.
+ * The anonymous volumes that a service's tasks have had at one mount path.
+ * `hasData` is true if the service still uses an anonymous volume there, and any of the volumes has been written to.
  */
 type AnonymousVolume = {
   readonly stack: string
@@ -101,8 +101,8 @@ export function anonymousQuery({ stacks = [] }: Topology, host: HostName) {
 }
 
 /**
- * The node that has a volume's data, as saved in a swarm config. A deployment saves just `host`. A backup or a restore inspects
- * the volume, and so also saves its creation time (`born`) and whether it had data (`wasFilled`).
+ * The swarm's record of which node has a volume's data. A deployment saves just `host`.
+ * A backup or restore also saves when the volume was created (`born`), and whether it had data (`wasFilled`).
  */
 export type VolumeHostRecord = {
   readonly host: HostName
@@ -133,14 +133,14 @@ type VolumeUses = {
     readonly [name: string]: { readonly constraints: readonly string[]; readonly mounts: Texts }
   }
   /**
-   * Input for `recordScript`: a line `VOLUME STACK HOST` for each volume that is in use on exactly one node,
-   * and has no saved location.
+   * The volumes whose node still has to be recorded, as lines `VOLUME STACK HOST`.
+   * Only volumes in use on a single node are listed.
    */
   readonly unrecorded: string
 }
 
 type VolumeUsageArgs = {
-  /** Maps each volume's name to the stack that owns the swarm config with the volume's location (see `getHostRecordOwner`). */
+  /** For each volume, the stack that owns the swarm config in which the volume's node is recorded. */
   readonly volumes: Texts
   readonly stacks: readonly string[]
 }
@@ -174,7 +174,7 @@ function parseRecordsServicesAndTasks(exit: Exit, args: Json | undefined) {
   return {
     configs: (configs as unknown as ApiConfig[]).toSorted((a, b) => b.Version.Index - a.Version.Index),
     services: services.flat() as unknown as Service[],
-    /** The tasks that have, or are about to have, a container on a node that answers. */
+    /** The tasks that are starting or running on a reachable node. */
     tasks: (tasks.flat() as unknown as Task[]).flatMap(task => {
       const host = readyNodes.find(({ ID }) => ID === task.NodeID)?.Description?.Hostname
       return host && ['preparing', 'starting', 'running'].includes(task.Status.State) ? { ...task, host } : []

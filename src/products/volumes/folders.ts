@@ -1,9 +1,9 @@
-// A bind mount counts as a volume whose name is its path on the node.
+// Helpers for bind mounts. runbook treats a bind mount as a volume, and uses its host path as the volume's name.
 import { posix } from 'node:path'
 import { digest } from '../../plan/canonical.ts'
 import type { Mount } from '../stacks/compose/spec.ts'
 
-/** Paths that services mount to reach the host itself, and which hold no application's data. */
+/** Matches system paths, such as /proc or a socket. Services may mount them, but they hold no application data. */
 const SYSTEM_PATH =
   /^\/$|^\/(dev|proc|sys|run|tmp|var\/(run|tmp|log|lib\/docker))(\/|$)|^\/etc\/(localtime|timezone)$|\.sock$/
 
@@ -32,7 +32,7 @@ export function mayHoldData(mount: Pick<Mount, 'Type' | 'Source' | 'ReadOnly'>):
     : nameMount(mount) !== ''
 }
 
-/** Returns a volume's name in a form that suits files, and Docker's volumes. */
+/** Converts a volume's name or a bind mount's path to a name that is valid for a file and for a Docker volume. */
 export function toPlainName(name: string): string {
   const isBindMountPath = isFolder(name)
   if (!isBindMountPath) return name

@@ -39,7 +39,7 @@ export function listLoaderMounts(
         Target,
         ...(keepsOwner && { VolumeOptions: { NoCopy: true } }),
       }
-    // A socket, such as Docker's, takes commands even if it is read-only.
+    // Mounting a socket read-only does not protect it: Docker's socket, for example, still accepts commands.
     const canChangeLiveData = Source && (!ReadOnly || Target.endsWith('.sock'))
     if (!canChangeLiveData) return mount
     const isScratch = disposable.includes(nameMount(mount)) || SCRATCH_FOLDER.test(Target)

@@ -1,4 +1,4 @@
-// Whether the files and the databases of a stack were saved at one point in time.
+// Checks whether a backup saved a stack's files and its databases at the same point in time.
 import type { Topology } from '../../playbook/topology.ts'
 import type { DataPart } from '../backupSets/backupSet.ts'
 import { listVolumes, nameVolumeData } from './declared.ts'
@@ -8,8 +8,8 @@ const isDatabase = ({ how, database }: DataPart): boolean => how === 'dump' || d
 const listNames = (parts: readonly DataPart[]): string => parts.map(({ name }) => name).join(', ')
 
 /**
- * Lists the stacks whose backup may be inconsistent: it has both files and a database, and they were not all
- * saved while the services were stopped.
+ * Lists the stacks whose files and database were saved at different times, so that they may not match.
+ * They count as saved at the same time only if the services were stopped for both.
  */
 export function listStacksFromDifferentMoments(topology: Topology, parts: readonly DataPart[]) {
   return (topology.stacks ?? []).flatMap(({ name: stack }) => {

@@ -31,7 +31,7 @@ export function buildRecordOp(manager: HostName, lines: Value): Op {
 /** A service to stop, and the host on which it will be restarted. */
 export type ServiceToStop = VolumeUser & { readonly host: HostName }
 
-/** Lists the services that run with these volumes. Jobs are left alone, since they would run once more. */
+/** Lists the services to stop because they use these volumes. Jobs are skipped, since restarting a job would run it again. */
 export function listServicesToStop(
   volumes: readonly { readonly volume: Volume; readonly host: HostName }[],
 ): readonly ServiceToStop[] {
@@ -114,8 +114,8 @@ interface Pause {
   /** If set, the steps form a cleanup group with this name, so that the services are restarted even if a step fails. */
   readonly group: string | undefined
   /**
-   * Used if `group` is undefined. Returns the first step at which the service's data is complete. If that step or a later step
-   * fails, the service is restarted anyway.
+   * Returns the first step at which it is safe to restart the service, because its data is complete.
+   * From that step on, a failure still restarts the service. Not used if `group` is set.
    */
   readonly findSafeStep?: (service: ServiceToStop, stop: Step) => Step | undefined
 }
@@ -164,7 +164,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     withinSeconds: 10,
     ...(group === undefined ? { undo: NO_UNDO } : { cleanup: { group, part: 'always' } }),
   }
-  // A service that is not deployed yet counts as stopped. A later step creates it with the label for stopped services.
+  // A service that is not deployed yet counts as stopped. A later step creates it in the stopped state.
   const body = steps.length === 0 ? [] : [stop, ...steps.map(step => ({ ...step, afterwards }))]
   if (group !== undefined) return [...body.map(step => ({ ...step, within: [group] })), start]
   // These steps restart individual services after a failure. They do not wait for a service to become healthy, because it may

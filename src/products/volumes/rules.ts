@@ -62,7 +62,7 @@ function findViolation(
 ): Violation | undefined {
   const volume = volumesOfStack.find(candidate => candidate.key === key)
   if (volume) return findContradiction(decision) ?? findBackupObstacle(volume)
-  // The playbook names a volume that no service mounts, which may be a typo. That is harmless if the entry is `disposable`.
+  // An entry for an unknown volume may be a typo. That does no harm if the entry just marks the volume as `disposable`.
   if (decision.disposable) return undefined
   const knownKeys = volumesOfStack.map(known => known.key)
   return [

@@ -23,7 +23,7 @@ import { API, SEND_REQUESTS, SHOW_FAILED_TASK } from '../stacks/scripts.ts'
 import { NO_STACK } from './declared.ts'
 import { VOLUME_MB } from './room.ts'
 
-/** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
+/** The label of the swarm configs that record which node has a volume. Its value is the volume's name. */
 export const VOLUME_RECORD_LABEL = 'runbook.volume'
 /**
  * The label that marks a service as stopped by runbook. Its value, `REPLICAS HOST`, gives the replica count
@@ -72,8 +72,8 @@ api http://localhost/nodes "http://localhost/configs?$(filter ${VOLUME_RECORD_LA
 export const recordScript = embedScript('products/volumes/recordHome.sh', VOLUME_CONSTANTS)
 
 /**
- * Prevents tasks from starting on this host with an empty volume. Each volume that the host lacks is created, and its data folder
- * is then removed, so that mounting it fails. Arguments: the names of the volumes.
+ * Prevents tasks from starting on this host with an empty volume. Arguments: the names of the volumes.
+ * Each missing volume is created without its data folder, so that mounting it fails.
  */
 export const barScript = `${VOLUMES}
 for name; do

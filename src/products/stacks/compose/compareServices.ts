@@ -1,12 +1,9 @@
-// Tells what a swarm does when a service gets a new spec. It replaces each task whose template or endpoint differs from the new one.
+// Predicts what a swarm does when a service gets a new spec. The swarm replaces each task whose template or endpoint has changed.
 import { type Change, describeChanges } from './describeChanges.ts'
 import { meetsConstraints, type PlacementNode } from './placement.ts'
 import { isSameJson, normalizeSpec, type Placement, type ServiceSpec } from './spec.ts'
 
-/**
- * A task that should be running. `placement` holds the constraints with which it was started, which may be
- * older than the service's.
- */
+/** A task that should be running. `placement` holds the constraints that the service had when the task was started. */
 export interface RunningTask {
   readonly placement: Placement | undefined
   readonly node: PlacementNode
@@ -14,7 +11,7 @@ export interface RunningTask {
 
 export interface ServiceDifference {
   readonly changes: readonly Change[]
-  /** Whether tasks are replaced. Undefined if that depends on the nodes that they run on, which are not known. */
+  /** True if the update replaces tasks. Undefined if that cannot be told without knowing the tasks' nodes. */
   readonly restarts: boolean | undefined
   /** The number of tasks that are replaced at a time; 0 for all. */
   readonly atOnce: number

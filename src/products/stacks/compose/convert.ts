@@ -1,4 +1,4 @@
-// Converts a Compose service to the spec that a swarm stores after `docker stack deploy`. It is only compared, never deployed.
+// Converts a Compose service to the spec that `docker stack deploy` would create. The result is used only for comparisons.
 import { getOwn } from '../../../plan/collections.ts'
 import { parseConstraint } from './placement.ts'
 import { type Path, refuse, within } from './refusal.ts'
@@ -19,7 +19,7 @@ import {
 } from './shortSyntax.ts'
 import { dropUnset, IMAGE_LABEL, type ServiceSpec, STACK_LABEL } from './spec.ts'
 
-/** A network, volume, secret or config at the top of a file. */
+/** A top-level network, volume, secret or config in a Compose file. */
 export interface Declared {
   readonly name?: string
   readonly external?: boolean | { readonly name?: string }
@@ -242,7 +242,10 @@ function convertResources(resources: ComposeResources | undefined) {
   return { NanoCPUs, MemoryBytes, Pids: pids, GenericResources }
 }
 
-/** Converts `deploy.restart_policy`, or else `restart`, which Docker's client uses although it says that it ignores it. */
+/**
+ * Converts a service's restart policy.
+ * Without `deploy.restart_policy`, the Docker CLI uses the `restart` key, even though it warns that it ignores that key.
+ */
 function convertRestartPolicy({ restart = '', deploy: { restart_policy: policy } }: Service) {
   if (policy !== undefined)
     return {
@@ -275,7 +278,7 @@ function convertMode(
   { mode, replicas, update_config }: Service['deploy'],
   client: number,
 ): ServiceSpec['Mode'] {
-  // The engine has jobs since 20.10, but only later clients deploy them: https://github.com/docker/cli/pull/2907
+  // Swarm jobs exist since Engine 20.10, but the CLI deploys them only since 23: https://github.com/docker/cli/pull/2907
   if (client < 23 && mode?.endsWith('-job'))
     refuse(`Unknown mode: ${mode} (before Docker 23, use restart_policy: { condition: none })`, ['mode'])
   const modes = ['replicated', 'global', 'replicated-job', 'global-job']
@@ -323,7 +326,7 @@ function convertEndpoint({ ports, deploy }: Service, client: number) {
     published,
     port => `duplicate published ports provided: ${port.PublishedPort}/${port.Protocol}`,
   )
-  // Before 29.3, ports with the same published number keep the order of the file.
+  // Since 29.3, the Docker CLI also sorts ports that have the same published number. Older CLIs keep the file's order.
   if (client >= 29.03)
     Ports.sort(
       (a, b) =>

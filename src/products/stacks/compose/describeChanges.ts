@@ -11,8 +11,8 @@ export interface Change {
 }
 
 /**
- * One field of a service spec. The optional properties hold what may be printed: a single value (`text`), a list (`items`), or a
- * map of which just the keys are shown (`names`). `value` itself is compared, but never printed.
+ * One field of a service spec. Its `value` is compared, but never printed.
+ * What may be printed is in `text` (a single value), `items` (a list) or `names` (a map whose keys are shown).
  */
 interface Member {
   readonly value: unknown

@@ -1,4 +1,5 @@
-// Puts variables into a Compose file's values, as Docker's client does. Its language is smaller than that of `docker compose`.
+// Substitutes variables in a Compose file, as `docker stack deploy` does.
+// That command supports less syntax than `docker compose`.
 import { isObject } from '../../../plan/check.ts'
 import { mapValues } from '../../../plan/collections.ts'
 import { type Path, refuse } from './refusal.ts'

@@ -1,4 +1,4 @@
-// The settings with which Docker's client creates a network. It never changes one that exists.
+// The settings with which the Docker CLI creates a stack's network. The CLI never changes an existing network.
 import type { Declared } from './convert.ts'
 import { toTexts } from './service.ts'
 import { isSameJson, STACK_LABEL, type Texts } from './spec.ts'

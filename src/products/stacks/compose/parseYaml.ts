@@ -18,7 +18,7 @@ import { type Path, refuse } from './refusal.ts'
 
 export interface ParsedYaml {
   readonly value: { readonly [key: string]: unknown }
-  /** Finds a key, or the nearest key above it that the file has. */
+  /** Finds the position of a key in the file. If the key is missing, falls back to its nearest parent key. */
   findKey(path: Path): KeyPlace
 }
 
@@ -148,7 +148,7 @@ function parseLines(text: string, dockerCliVersion: number): ParsedYaml {
 
 const getRange = (node: unknown): readonly number[] => (isNode(node) ? node.range : undefined) ?? []
 
-/** Gives an unquoted value its type. `0440` is octal, and `22:22` is a text. */
+/** Converts an unquoted YAML value to its type. For example, `0440` is an octal number, and `22:22` is a string. */
 function resolveUnquotedScalar(text: string, dockerCliVersion: number): unknown {
   if (/^(|~|null|Null|NULL)$/.test(text)) return null
   if (/^(true|True|TRUE)$/.test(text)) return true

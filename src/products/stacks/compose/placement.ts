@@ -1,4 +1,4 @@
-// Placement constraints, as the swarm's scheduler reads them.
+// Parses and evaluates placement constraints in the same way as the swarm's scheduler.
 import { getOwn } from '../../../plan/collections.ts'
 import { refuse } from './refusal.ts'
 import type { ServiceSpec, Texts } from './spec.ts'

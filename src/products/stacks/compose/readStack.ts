@@ -36,7 +36,7 @@ export interface ComposeProblem extends Place {
   readonly message: string
 }
 
-/** A secret, config or network: `key` is its name in the file, and `name` that in the swarm. */
+/** A secret, config or network. `key` is its name in the Compose file, and `name` is its name in the swarm. */
 export interface StackObject extends Place {
   readonly key: string
   readonly name: string
@@ -54,26 +54,26 @@ export interface StackService extends Place {
   readonly spec: ServiceSpec
   /** The variables that the service's definition uses. */
   readonly variables: readonly string[]
-  /** The file and the offsets of the value that names the image. */
+  /** The position of the service's `image` value: the Compose file, and the character offsets in that file. */
   readonly imageAt: { readonly file: string; readonly start: number; readonly end: number }
 }
 
 export interface Stack {
   /** The `version` key of the Compose files. Docker requires the same version in all files of a stack. */
   readonly version?: string
-  /** The version of the Docker CLI whose rules were used to parse the files, as returned by `toClientNumber`. */
+  /** The Docker CLI version for which the files were parsed, as a number such as 29.03 for 29.3. */
   readonly client: number
   readonly services: readonly StackService[]
   readonly volumes: readonly StackObject[]
   readonly secrets: readonly StackObject[]
   readonly configs: readonly StackObject[]
-  /** The networks that a service uses. */
+  /** The networks that at least one service uses. */
   readonly networks: readonly (StackObject & { readonly wanted: ApiNetwork })[]
   /** The keys that have no effect in a swarm. */
   readonly ignored: readonly ComposeProblem[]
   /**
-   * Ports that are bound to a single IP address, such as `127.0.0.1:80:80`. A swarm ignores that, and
-   * publishes them on all addresses.
+   * Ports that the Compose file binds to one IP address, such as `127.0.0.1:80:80`.
+   * A swarm publishes them on all addresses anyway.
    */
   readonly exposedPorts: readonly ComposeProblem[]
   /** Variables without a value or a default, which Docker silently replaces with nothing. */
@@ -254,7 +254,10 @@ function listServiceKeys({ services }: ParsedYaml['value']): (readonly [service:
   )
 }
 
-/** Checks a file's version and the keys that version 3 has dropped, in Docker's order. Returns the minor version. */
+/**
+ * Validates a Compose file's `version`, and rejects keys that format 3 no longer supports. Returns the minor version.
+ * The checks run in the same order as Docker's.
+ */
 function checkVersion(
   written: unknown,
   first: unknown,

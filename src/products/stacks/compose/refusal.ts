@@ -1,6 +1,6 @@
 export type Path = readonly (string | number)[]
 
-/** Docker's reason for refusing a Compose file, with the path of the key that it concerns, or the line. */
+/** An error for which Docker would reject a Compose file. `at` is the path of the offending key, or a line number. */
 export class Refusal extends Error {
   readonly at: Path | number
   constructor(message: string, at: Path | number = []) {

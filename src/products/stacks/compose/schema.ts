@@ -1,11 +1,14 @@
-// The keys and types of Compose files 3.0 to 3.13, with the messages of Docker's client for what does not fit.
+// The schema of Compose file formats 3.0 to 3.13. Violations are reported with the same messages as in the Docker CLI.
 import { isObject } from '../../../plan/check.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import { type Path, Refusal } from './refusal.ts'
 import { isDuration } from './shortSyntax.ts'
 
 type Type = 'string' | 'integer' | 'number' | 'boolean' | 'null' | 'mapping' | 'list'
-/** A key such as `init 3.7+` exists since version 3.7. `x-` stands for all extensions, and `*` for all other keys. */
+/**
+ * The allowed keys of a mapping. `init 3.7+` means that the key `init` needs format 3.7 or later.
+ * `x-` stands for all extension keys, and `*` for any other key.
+ */
 type Keys = { readonly [key: string]: Shape }
 
 interface Shape {

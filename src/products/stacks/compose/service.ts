@@ -30,7 +30,7 @@ export interface ComposeResources {
 }
 type Attachment = { readonly aliases?: readonly string[]; readonly driver_opts?: Pairs } | null
 
-/** A service as it is written, once it has passed the schema. */
+/** A service exactly as the Compose file defines it, after schema validation. */
 export type WrittenService = Partial<
   Record<'image' | 'hostname' | 'user' | 'working_dir' | 'restart' | 'isolation', string> &
     Record<'stop_signal' | 'stop_grace_period', string> &
@@ -72,7 +72,7 @@ export type WrittenService = Partial<
 >
 
 export interface ExpansionContext {
-  /** The whole environment of Docker's client. */
+  /** All environment variables that the Docker CLI runs with. */
   readonly variables: Texts
   /** The folder of the first Compose file on the host that deploys it. */
   readonly directory: string
@@ -211,8 +211,8 @@ export function mergeServices(base: Service, later: Service, client: number): Se
 }
 
 /**
- * When Compose files are merged, 0, false and '' in a later file normally do not override the earlier value.
- * At these keys, 0 does.
+ * The keys for which a 0 in a later Compose file overrides the earlier file's value.
+ * For other keys, a later 0, false or '' is ignored.
  */
 const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 

@@ -101,7 +101,7 @@ const ESCAPED_OR_QUOTED = /\\[^]|'[^']*'|"(?:[^"\\]|\\[^])*"/g
 const SHELL_WORD = String.raw`(?:[^ \t\r\n'"\\]|${ESCAPED_OR_QUOTED.source})+`
 const COMMENT_WORD_OR_UNPAIRED = new RegExp(String.raw`#.*|(${SHELL_WORD})|(['"\\])`, 'g')
 
-/** Follows a shell's quotes and comments. A backslash escapes anything outside of single quotes. */
+/** Splits a command into words as a shell would, honouring quotes, backslashes and comments. */
 export function splitIntoShellWords(command: string): string[] {
   return [...command.matchAll(COMMENT_WORD_OR_UNPAIRED)].flatMap(([, word, unpairedQuoteOrBackslash]) => {
     if (unpairedQuoteOrBackslash === '\\') refuse('EOF found after escape character')
@@ -138,7 +138,7 @@ export function parseEnvFile(text: string, path: string): string[] {
       refuse(`invalid env file (${path}): line ${index + 1} is longer than the 64 KiB that Docker reads`)
     const line = whole.trimStart()
     if (line === '' || line.startsWith('#')) return []
-    // Docker's message quotes the line, which may hold a password.
+    // Unlike Docker's error message, ours does not quote the line, because the line may hold a password.
     if (line.startsWith('=')) refuse(`invalid env file (${path}): no variable name on line ${index + 1}`)
     if (/^[^=]*[ \t]/.test(line))
       refuse(`invalid env file (${path}): variable on line ${index + 1} contains whitespaces`)

@@ -1,4 +1,4 @@
-// A service as the Engine API has it (`ServiceSpec`), as far as a Compose file can set it. Durations are in nanoseconds.
+// The parts of the Engine API's `ServiceSpec` that a Compose file can set. Durations are in nanoseconds.
 import { canonicalJson } from '../../../plan/canonical.ts'
 import { getOwn } from '../../../plan/collections.ts'
 
@@ -104,7 +104,7 @@ interface FileTarget {
  */
 export const PIN = 'NODE.HOSTNAME=='
 export const STACK_LABEL = 'com.docker.stack.namespace'
-/** The label in which Docker's client keeps the image as the Compose file names it. */
+/** The service label in which the Docker CLI saves the image name as written in the Compose file. */
 export const IMAGE_LABEL = 'com.docker.stack.image'
 
 /** Compares two values as JSON. The order of keys is ignored, and undefined equals null. */
@@ -129,7 +129,10 @@ type DeepOptional<Value> = Value extends readonly (infer Item)[]
     ? { readonly [Key in keyof Value]?: DeepOptional<Value[Key]> | undefined }
     : Value
 
-/** Drops what a swarm does not store: empty texts, lists and maps, 0 and false. An empty object stays, since it differs from none. */
+/**
+ * Drops the values that a swarm does not store: 0, false, and empty strings, lists and maps.
+ * Other empty objects are kept, because the swarm distinguishes them from missing objects.
+ */
 export function dropUnset(spec: DeepOptional<ServiceSpec>): ServiceSpec {
   return dropWhatSwarmOmits(spec) as ServiceSpec
 }
@@ -153,9 +156,9 @@ function dropWhatSwarmOmits(value: unknown, path = ''): unknown {
 }
 
 /**
- * Reduces a wanted or a running service's spec to what a Compose file decides, so that equal results mean no change.
- * @param spec as the swarm stores it (`GET /services`). `docker service inspect` adds defaults, which hide restarts.
- * @param networkNames names by ID, since a running service names its networks by ID
+ * Normalizes a service spec for comparison, by keeping only what a Compose file can set.
+ * @param spec from `GET /services`. `docker service inspect` will not do: it fills in defaults, which can hide a change.
+ * @param networkNames maps network IDs to names, since a running service refers to its networks by ID
  */
 export function normalizeSpec(spec: ServiceSpec, networkNames: Texts = {}): ServiceSpec {
   const { ContainerSpec: container, Placement, Networks } = spec.TaskTemplate
