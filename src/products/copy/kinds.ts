@@ -27,7 +27,7 @@ export const copyKindDocs: readonly KindDoc[] = [
     kind: 'drill.claim',
     title: 'Reserve a spare host or its storage for a drill',
     when: 'A drill on spare hosts begins.',
-    does: 'Records that the spare host or storage is empty. Stops any commands that a killed drill left running.',
+    does: 'Records that the spare host or storage was empty before the drill. Also stops any commands that are still running from an aborted drill.',
     care: 'Anything that you put on the host or storage during the drill is deleted when the drill ends.',
   },
   {

@@ -12,8 +12,8 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.answer',
     title: 'Wait until a service answers clients',
     when: 'A service defines `client`. This step runs last, even after the steps with `after: services`.',
-    does: 'Waits until the `client.read` command succeeds on the member. There are two exceptions. If the command has never succeeded on a follower, it must succeed only on the leader. The second exception is for services that define neither `leader` nor `identity`: if the command has succeeded on at most one member so far, one member is enough.',
-    care: 'Changes nothing.',
+    does: 'Waits until the `client.read` command succeeds on the member.',
+    care: 'Changes nothing. Some services answer clients on just one member, so the step may require less. Only the leader must answer if no follower has ever answered. A service without `leader` and `identity` needs just one answer, until a second member has answered once.',
   },
   {
     kind: 'service.bootstrap',
@@ -26,8 +26,8 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.add',
     title: 'Add a member to a service',
     when: 'A host of the service is missing from the output of `members.list`. If the service defines `members.add`, the step also runs for a member that has lost its data. Such a loss is detected through `data.folder` or `identity`. The step runs before the first custom step that starts the systemd unit.',
-    does: 'Stops the systemd units on the new member, and moves the contents of its data folder to `FOLDER.before-TIME`. Then runs `members.add` and starts the units. If the service has no `members.add`, the step only restarts the units. The restart is needed because a package may have started them with other settings.',
-    care: 'Members are added one at a time, because a new member counts towards the quorum before it is running.',
+    does: 'Stops the systemd units on the new member, and moves the contents of its data folder to `FOLDER.before-TIME`. Then runs `members.add` and starts the units.',
+    care: 'Members are added one at a time, because a new member counts towards the quorum before it is running. For a service without `members.add`, the step only restarts the units, because a package may have started them with other settings.',
   },
   {
     kind: 'service.remove',
@@ -54,8 +54,8 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.load',
     title: "Load a service's data from the backup",
     when: "After the step `service.clear`. If the service is not installed, or must be running for `load`, this step also waits for the playbook's custom steps.",
-    does: "Fetches the service's data from the backup, and loads it in one of three ways. If `data` names a folder, the data is unpacked or loaded with `load` on each stopped member. With `live`, the emptied service is started and `load` runs once. If `data` names no folder, `load` runs once on the leader, or on the first member if there is no leader.",
-    care: 'If `data` names no folder, `load` overwrites the data in place, and the old data is not kept. If the service runs during `load`, `ip rule` blocks its TCP ports for all hosts except its members. After a failed load, the ports stay blocked until the step `service.start` or `service.open` runs. A reboot also unblocks them.',
+    does: "Fetches the service's data from the backup, and restores it into the data folder of each stopped member. With `live`, the step starts the emptied service and runs `load` just once.",
+    care: 'If `data` names no folder, `load` runs once on the leader (or on the first member, if there is no leader). It then overwrites the data in place, and the old data is not kept. If the service runs during `load`, `ip rule` blocks its TCP ports for all hosts except its members. After a failed load, the ports stay blocked until the step `service.start` or `service.open` runs. A reboot also unblocks them.',
   },
   {
     kind: 'service.start',

@@ -43,7 +43,7 @@ export const registryStepKinds: readonly KindDoc[] = [
     kind: 'registry.reopen',
     title: 'Make a registry host writable again on the old storage',
     when: 'A move to a new storage failed or was stopped while the registry was read-only, before any host had switched.',
-    does: 'Takes the host out of the load balancer, restarts its registry as it was before the move, and puts it back.',
+    does: 'Takes the host out of the load balancer, restarts its registry in writable mode on the old storage, and puts the host back.',
     care: '`runbook resume` makes the registry read-only again, and copies the images that were pushed in the meantime.',
   },
   {
@@ -72,7 +72,7 @@ export const registryStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'registry.trust',
-    title: "Make Docker clients trust the registry that takes over DTR's host name",
+    title: 'Make Docker clients trust the registry that replaces DTR',
     when: 'During `runbook migrate cutover FILE --to NEW`, on every Docker host. Not needed if the same CA signed the certificates of both registries.',
     does: "Adds the open-source registry's CA certificate to /etc/docker/certs.d, next to DTR's CA certificate.",
     care: 'Causes no downtime. You must install the CA certificate yourself on clients that are not in the playbook.',

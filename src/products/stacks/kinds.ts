@@ -5,8 +5,8 @@ export const stackStepKinds: readonly KindDoc[] = [
     kind: 'stack.deploy',
     title: 'Deploy a stack',
     when: 'A service differs from the Compose files, an image tag points to a new image, or a secret, config or registry login has changed. The step also runs for a crashed or exited task, unless an earlier release still serves clients.',
-    does: "Deploys a new release of the stack. First copies the Compose files to a manager, with image tags replaced by the plan's digests. Records the release in the swarm. Creates changed secrets and configs under new names, and removes old versions that no kept release uses. Runs the commands under `beforeRelease`, then `docker stack deploy`. Starts any tasks that the swarm no longer restarts. Finally waits until the new tasks are running and healthy. If a service is stuck in a broken release, it first returns to the release that last ran. For `rollback --stack`, the step deploys a kept earlier release instead.",
-    care: 'The plan shows which tasks restart, and which services are down meanwhile. A rollback returns each service to the release that last ran, and removes newly added services. It does not undo changes to volumes, or changes made by commands.',
+    does: "Deploys a new release of the stack, and records it in the swarm. Copies the Compose files to a manager, with image tags replaced by the plan's digests. Then runs the `beforeRelease` commands and `docker stack deploy`, and waits until the new tasks are healthy.",
+    care: 'The plan shows which tasks restart, and which services are down meanwhile. Changed secrets and configs get new names, and their old versions are removed once no kept release uses them. A service that is stuck in a broken release first returns to the release that last ran. Tasks that the swarm no longer restarts are started again. A rollback returns each service to the release that last ran, and removes newly added services. It does not undo changes to volumes, or changes made by commands. With `rollback --stack`, this step deploys an earlier release.',
     sources: ['https://docs.docker.com/reference/cli/docker/stack/deploy/'],
   },
   {

@@ -25,7 +25,7 @@ export const storageStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'storage.guard',
-    title: 'Keep a DTR replica from serving without its shared folder',
+    title: 'Keep a DTR replica stopped while its shared storage is not mounted',
     when: "On every replica host, if DTR's storage is a mounted path.",
     does: "Installs runbook-share-guard.service, which runs alongside Docker Engine. If the replica starts while the shared storage is not mounted, this service stops all of the replica's containers except its database. It starts them again once the storage is mounted.",
     care: 'Causes no downtime: neither Docker nor the replica is restarted. The check has no effect on a folder that is not a mount point.',
@@ -39,7 +39,7 @@ export const storageStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'storage.withdraw',
-    title: 'Stop a registry host that is not using the shared storage',
+    title: 'Stop the registry on a host that is not using the shared storage',
     when: 'A registry host writes images to its local disk, because the shared storage is not mounted.',
     does: 'Drains the host in the load balancers, and stops its registry. The database of a DTR replica keeps running.',
     care: 'Clients of this host are sent to the other registry hosts.',
@@ -48,7 +48,7 @@ export const storageStepKinds: readonly KindDoc[] = [
     kind: 'storage.mount',
     title: 'Mount the shared storage on a registry host',
     when: 'The shared storage is not mounted, although the playbook, /etc/fstab or a systemd mount unit declares it.',
-    does: 'Mounts it.',
+    does: 'Mounts the shared storage on the host.',
     care: 'Causes no downtime. The mount hides the local files in the folder. The next step copies them to the shared storage.',
   },
   {
