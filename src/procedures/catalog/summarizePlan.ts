@@ -14,6 +14,7 @@ import type { Check, Json, Plan, Step } from '../../plan/step.ts'
 import { getSubject } from '../../plan/stepId.ts'
 import { compareVersions, coversVersion } from '../../plan/version.ts'
 import { describeStorage } from '../../products/dtr/storageLocation.ts'
+import { isSwapOp } from '../../products/volumes/ops.ts'
 import { sharedMountQuery } from '../../products/registry/mount.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import {
@@ -100,9 +101,10 @@ const RESTORED_DATA: SentenceTable = {
 }
 
 function describeRestore(work: Work): readonly string[] {
+  const volumes = work.select('volume.restore').filter(({ run }) => run.some(isSwapOp))
   const data = new Set([
     ...listFixedSentences(work, RESTORED_DATA),
-    ...nameSubjects('volume', work.select('volume.restore')),
+    ...nameSubjects('volume', volumes),
     ...nameSubjects('service', work.select('service.load')),
   ])
   return data.size === 0 ? [] : [`Restores ${joinWithAnd([...data])} from a backup`]

@@ -24,6 +24,9 @@ export function volumeScriptOp(
   return { exec: { ...scriptCommand(script, `runbook-volume-${name}`, args), ...input }, on, timeoutSeconds }
 }
 
+/** True if the op replaces a volume's data with restored data. A restore step that keeps a newer copy has no such op. */
+export const isSwapOp = (op: Op): boolean => 'exec' in op && op.exec.argv.includes('runbook-volume-swap')
+
 export function buildRecordOp(manager: HostName, lines: Value): Op {
   return volumeScriptOp(manager, recordScript, 'record', [], { stdin: lines })
 }

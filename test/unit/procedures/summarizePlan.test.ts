@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
 import type { Host, Json, Step } from '../../../src/plan/step.ts'
 import { summarizePlan } from '../../../src/procedures/catalog/summarizePlan.ts'
+import { volumeScriptOp } from '../../../src/products/volumes/ops.ts'
+import { swapScript } from '../../../src/products/volumes/scripts.ts'
 import { plan } from '../views/sample.ts'
 
 /** Summarizes steps by their ids. A step's kind is the start of its id, and it has work unless `facts` say `done@ID: true`. */
@@ -8,7 +10,8 @@ function summarize(ids: readonly string[], facts: { readonly [key: string]: Json
   const steps = ids.map((id): Step => {
     const [kind, host = ''] = id.split(/[@:]/)
     const goal = [{ fact: 'done', host: id, is: true }]
-    return { ...(plan.steps[0] as Step), id, kind: kind as Step['kind'], host, goal }
+    const run = id.endsWith(':db') ? [volumeScriptOp(host, swapScript, 'swap', [])] : []
+    return { ...(plan.steps[0] as Step), id, kind: kind as Step['kind'], host, goal, run }
   })
   const hosts = { ...plan.hosts, d2: plan.hosts['gate'] as Host }
   const answers = { ...Object.fromEntries(ids.map(id => [`done@${id}`, false])), ...facts }
@@ -25,6 +28,7 @@ it.each([
   [['dtr.upgrade@d1:2.9.9', 'dtr.upgrade@d1:2.10.0'], 'DTR 2.9.1 becomes 2.10.0.'],
   [['service.add@e4:etcd', 'service.remove@e1:etcd:10.0.0.2'], 'The etcd member node-2 is replaced by e4.'],
   [['restore.dtr@d1', 'volume.restore@w1:db'], "Restores DTR's metadata and volume db from a backup."],
+  [['restore.swarm@m1', 'volume.restore@w1:kept'], 'Restores the swarm from a backup.'],
   [['docker.start@d2'], 'Starts Docker Engine on d2.'],
   [['step.command@d2'], ''],
 ])('summarizes %j', (ids, sentence) => {
