@@ -4,7 +4,7 @@ export { isSecretName } from '../plan/secretNames.ts'
 
 const VALUE = String.raw`("[^"]*"?|'[^']*'?|[^\s,;&"']+)`
 
-/** Patterns for a URL's password, which may hold `@` and `/`, and for a token in the place of the user. */
+/** Patterns for secrets in URLs: `//user:PASSWORD@host` and `//TOKEN@host`. The password may contain `@` and `/`. */
 export const URL_PATTERNS: readonly RegExp[] = [
   /(\/\/(?:\{\{[^{}]{0,99}\}\}|[^/\s:@[]){0,99}:)([^/\s]{1,999}|(?!\d+\/)\w[^\s"']{0,999})(?=@)/g,
   /(https?:\/\/)([\w-]{20,999})(?=@)/g,

@@ -97,7 +97,7 @@ export class ModuleArgs {
 
   /**
    * Reads a boolean argument of an Ansible module.
-   * If a variable sets the argument, `coversBothValues` makes the importer generate one step for true and one for false.
+   * @param coversBothValues if the argument is a variable, generates one step for true and another for false
    */
   flag(keys: string | readonly string[], coversBothValues = false): boolean | undefined {
     const [key = '', ...aliases] = [keys].flat()

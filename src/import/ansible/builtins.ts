@@ -241,8 +241,8 @@ export function translateDynamicVariableLookup(key: CelValue, scope: Scope): Cel
 }
 
 /**
- * Returns CEL code that yields the variable's value, or null if the variable is undefined.
- * The `onUse` callback is dropped on purpose, because it would require the user to set the variable.
+ * Returns CEL code for a variable's value, with null for an undefined variable.
+ * `onUse` is dropped so that this read does not make the variable a required input.
  */
 function toCelValueOrNull({ onUse, ...variable }: CelValue): string {
   if (variable.optional !== undefined) return `${variable.optional}.orValue(null)`
@@ -284,8 +284,8 @@ function evaluateKeyOnceAtImport(key: CelValue, scope: Scope): string {
 }
 
 /**
- * Translates Ansible's `groups` variable to CEL. runbook's own `roles` variable cannot replace it, because `groups` keeps
- * Ansible's group names and host order, and includes empty groups.
+ * Translates Ansible's `groups` variable to CEL. runbook has a similar variable, `roles`, but it is no substitute:
+ * it changes group names, sorts the hosts and omits empty groups.
  */
 function translateAnsibleGroupsVariable(scope: Scope): string {
   const { store } = scope.fields
@@ -306,7 +306,7 @@ function translateAnsibleGroupsVariable(scope: Scope): string {
  */
 function buildCelForGroupInAnsibleOrder(group: string, hosts: readonly string[], scope: Scope): string {
   const playbookHostsCel = buildCelForPlaybookHostsOfGroup(group)
-  // The import skips some hosts, such as hosts that are not reached over SSH. They must still be listed as members of the group.
+  // A group must list all its hosts, even those that the import has skipped (such as hosts without SSH).
   const notImported = hosts.filter(host => !scope.fields.store.inventory.has(host))
   const isSortedLikePlaybook = hosts.join() === hosts.toSorted().join()
   if (notImported.length === 0 && isSortedLikePlaybook) return playbookHostsCel
@@ -362,7 +362,7 @@ function translateAnsibleGroupNamesVariable(scope: Scope): CelValue {
   return { cel: `${sortedNames}.filter(group, host.name in ${hostsByGroup}[group])`, kind: 'list' }
 }
 
-/** Translates a value that `register` or `set_fact` has left on another host. */
+/** Translates `hostvars[HOST].NAME` for a variable that was set by `register` or `set_fact`. */
 function translateHostvarSetByTask(otherHost: CelValue, name: string, scope: Scope): CelValue {
   const scopeOfHostVariablesOnly = scope.with({ params: {}, locals: new Map() })
   const variable = scopeOfHostVariablesOnly.resolve(name)

@@ -51,9 +51,8 @@ const MUSTACHE = /\{\{([^{}]*)\}\}/g
 const STRING_OR_MUSTACHE = /(['"])((?:\{\{[^{}]*\}\}|(?!\1)[^\\]|\\.)*)\1|\{\{([^{}]*)\}\}/g
 
 /**
- * Rewrites `{{ … }}` inside a `when` condition as plain Jinja: `a == "v{{ b }}"` becomes a string concatenation.
- * Ansible pastes the value into the text of the condition before parsing it. The rewrite is equivalent only inside a quoted
- * string or for a number, so any other `{{ … }}` is left unchanged.
+ * Rewrites `{{ … }}` inside a `when` condition as plain Jinja. For example, `a == "v{{ b }}"` becomes a string concatenation.
+ * Only numbers and quoted strings can be rewritten safely, because Ansible pastes the value in as source text.
  */
 function rewriteMustachesAsPlainJinja(condition: string, scope: Scope): string {
   if (!condition.includes('{{')) return condition
@@ -180,7 +179,7 @@ export function translateMember(container: CelValue, key: CelValue, scope: Scope
   const isField = typeof constant === 'string' && /^(?!(in|true|false|null)$)[A-Za-z_]\w*$/.test(constant)
   const index =
     typeof constant === 'number' && constant < 0 ? `size(${container.cel}) - ${-constant}` : key.cel
-  // CEL may infer the item type of a computed list, and would then reject a later `orValue(null)`. `dyn` hides that type.
+  // Wrap a list in `dyn` to hide its item type from CEL's type checker, which would reject a later `orValue(null)`.
   const optional = `${container.optional ?? (container.kind === 'list' ? `dyn(${container.cel})` : of)}${isField ? `.?${constant}` : `[?${index}]`}`
   const cel = `${of}${isField ? `.${constant}` : `[${index}]`}`
   const isPath = isField && container.optional === undefined && /^[\w.]+$/.test(cel)

@@ -25,13 +25,13 @@ export interface CelValue {
   readonly hasTuples?: true
   readonly isSecret?: true
   /**
-   * Set for a string with an embedded secret, such as "user:{{ password }}". Lists the literal and computed parts of the string,
-   * which are printed one by one. Such a string cannot be used in any other way.
+   * The parts of a string that contains a secret, such as "user:{{ password }}".
+   * Such a string can only be printed, part by part.
    */
   readonly pieces?: readonly CelValue[]
   /**
-   * Set if an ordinary setting is treated as a secret because an Ansible Vault file may override it. Holds the explanation for
-   * the user. Unlike a password, such a setting cannot be assumed to be non-empty or true.
+   * Tells the user why an ordinary setting is treated as a secret: an Ansible Vault file may override it.
+   * Unlike a password, such a setting may be empty or false.
    */
   readonly whyTreatedAsSecret?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
@@ -82,7 +82,7 @@ export function createCelTernary(condition: string, ifTrue: CelValue, ifFalse: C
   if (condition === 'true' || ifTrue.cel === ifFalse.cel) return ifTrue
   if (condition === 'false') return ifFalse
   const kind = ifTrue.kind === ifFalse.kind ? ifTrue.kind : undefined
-  // Ansible treats a secret as a string. In CEL, a secret has its own type, which does not match a string in the other branch.
+  // CEL gives secrets their own type, so `condition ? secret : "text"` would fail the type check.
   const hasSecretType = ifTrue.isSecret === true || ifFalse.isSecret === true
   const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map' && !hasSecretType
   const elseThrowsAndFitsAnyType = ifFalse.cel.startsWith('refuse(')

@@ -48,7 +48,7 @@ export function completePlaybook(
   for (const [text, names] of report.differences)
     remarks.push({ path: ['steps'], text: `${text}: ${names.join(', ')}`, todo: true, isReported: true })
   remarks.push(...listTodosForUntranslatedTasks(steps, ['steps'], report))
-  // A playbook that mentions an undeclared `vars.NAME` fails to load, even if that expression is never evaluated.
+  // An undeclared `vars.NAME` makes the whole playbook invalid, even in a step that never runs.
   // So write optional variables as `vars.?NAME.value()`, which fails only when it is evaluated.
   const mayBeUndeclared = [...store.unsetVariables.keys(), ...store.undeclaredNames]
   const optional = new Set(mayBeUndeclared.filter(name => !unsetNames.includes(name)))

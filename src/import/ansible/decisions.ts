@@ -1,7 +1,7 @@
 /**
- * Tables that define how the import treats each Ansible keyword, `ansible.cfg` setting and connection variable. A test compares
- * the tables with the lists that the installed Ansible provides.
- * In a name, `*` is a wildcard. `NAME=VALUE` means that runbook always behaves like that value, so the value is supported.
+ * Tables that define how the import treats each Ansible keyword, `ansible.cfg` setting and connection variable.
+ * A test checks the tables against the installed Ansible.
+ * In the tables, `*` is a wildcard, and `NAME=VALUE` marks a value that matches runbook's own behaviour.
  */
 import type { Json } from '../../plan/step.ts'
 import { type Outcome, reportCopied, reportWithWeight } from '../outcome.ts'
@@ -65,7 +65,7 @@ export const decideTaskKeyword = createAnsibleSupportLookup([
   ['refused', "set 'timeoutSeconds' on the command instead", 'timeout=0'],
 ])
 
-/** The keywords that only plays have. */
+/** Looks up how the import treats a keyword that is specific to plays, such as `serial`. */
 export const decidePlayKeyword = createAnsibleSupportLookup([
   [
     'converted',
@@ -155,8 +155,8 @@ export const decideSetting = createAnsibleSupportLookup([
 ])
 
 /**
- * The Ansible variables that determine which user runs a task. The import honours them in plays and roles as well as in the
- * inventory. Each list holds aliases of one setting, and the first alias takes precedence.
+ * The Ansible variables that determine which user runs a task. They are supported in plays, roles and the inventory.
+ * Each list holds the aliases of one setting, highest precedence first.
  */
 export const TASK_USER_VARIABLES = {
   login: ['ansible_ssh_user', 'ansible_user'],
@@ -193,8 +193,8 @@ const decideUnprefixed = createAnsibleSupportLookup([
 ])
 
 /**
- * Looks up a variable that configures Ansible itself, such as `ansible_port`. The result 'converted' applies to a variable that
- * is set in the inventory. Outside the inventory, the import honours only the variables in `TASK_USER_VARIABLES`.
+ * Looks up how the import treats an inventory variable that configures Ansible itself, such as `ansible_port`.
+ * Outside the inventory, only the variables in `TASK_USER_VARIABLES` are supported.
  */
 export const decideVariable: SupportLookup = (name, value) =>
   name.startsWith('ansible_') ? decideUnprefixed(name.slice('ansible_'.length), value) : undefined

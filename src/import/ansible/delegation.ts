@@ -53,9 +53,9 @@ export function placeTask(module: string, { delegate, scope, targets }: Inherite
 
 /**
  * Restricts the steps of a task to the hosts that `delegate_to` or `run_once` selects.
- * @param notifies true if the task notifies a handler. `run_once` then becomes a `when` condition, because a step that is
- *   restricted with `hosts` would trigger the handler on all hosts.
- * @param registers true if the task has `register`. Later tasks read the result from one fixed host, so the step must run there.
+ * @param notifies true if the task notifies a handler. The restriction must then use `when`, because `hosts` would trigger the
+ *   handler on all hosts.
+ * @param registers true if the task has `register`. The step must then run on the host from which later tasks read the result.
  */
 export function applyDelegateToAndRunOnce(
   steps: readonly CustomStep[],
@@ -77,8 +77,7 @@ export function applyDelegateToAndRunOnce(
       scope.warnOutcomeMayDiffer('the handler runs on all hosts; Ansible runs it only on the first')
   } else if (notifies)
     return steps.map(step => ({ ...step, when: allOf([selectHosts(hosts), step.when ?? 'true']) }))
-  // If `--limit` excludes the first host, Ansible runs a `run_once` task on the next host. A step with `once: true` does the
-  // same, so prefer it to a fixed host where possible.
+  // Prefer `once: true` to a fixed host. Like Ansible's `run_once`, it moves to the next host if `--limit` excludes the first.
   const [batch = [], laterBatch] = batches
   const mayMove = delegate === undefined && !registers && laterBatch === undefined && batch.length > 0
   const needsHosts = batch.join() !== targets.toSorted().join()

@@ -41,8 +41,8 @@ export const COUNTS: { readonly [name: string]: string } = {
 export const INTERFACE = /^ansible_(lo|(?:eth|en[ops]|bond|br|docker|tun|wg)\d[a-z\d]*)$/
 
 /**
- * Returns the shell command that prints an Ansible fact of type string. The hostname facts have commands too, because runbook's
- * `machine.hostname` covers the current host only, and a task may read the name of another host.
+ * Returns the shell command that prints an Ansible fact of type string.
+ * Even the hostname needs a command, because runbook's built-in `machine.hostname` cannot be read for another host.
  */
 export function findFactCommand(name: string): string | undefined {
   const [, device] = INTERFACE.exec(name.replace(/_ipv4_address$/, '')) ?? []

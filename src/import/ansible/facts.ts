@@ -18,10 +18,7 @@ export interface Reading {
   readonly host?: string
   /** Inserts a step that runs the given command at the position of the Ansible task, and returns the step's name. */
   readonly addStep?: (argv: readonly string[]) => string
-  /**
-   * Set if `argv` just prints output that an earlier step (`after`) has saved to a file. This callback rewrites that step so that
-   * it saves its output. It is called only when the playbook uses the fact.
-   */
+  /** Makes an earlier step save its output, so that this fact can read it. Called only if the playbook uses the fact. */
   readonly keep?: () => void
   readonly mayBeSkipped?: boolean
 }
@@ -86,7 +83,7 @@ export class PlaybookFacts {
     return `facts.${appendHost(name, host)}`
   }
 
-  /** Defines a playbook fact whose value no step changes, and returns the CEL expression that reads it. */
+  /** Defines a playbook fact that stays constant during the run. Returns the CEL expression that reads it. */
   defineFixed(fact: string, shell: string, host?: string): string {
     const name = host === undefined ? fact : appendHost(fact, host)
     this.#fixed.set(name, { shell, ...(host !== undefined && { host }) })
@@ -116,9 +113,8 @@ export class PlaybookFacts {
       const isNeededEarly =
         others.some(mentionsFact) || users.some(step => needsFactAtPlanTime(step, mentionsFact))
       if (users.length === 0 && !isNeededEarly) continue
-      // A condition such as `!facts.installed` means "run if something is missing". If several steps share that condition, the
-      // first step probably installs the missing thing, and querying the host again would skip the later steps. So such a fact is
-      // queried once, before the run.
+      // Several steps may share a condition such as `!facts.installed`. The first step probably installs the missing software,
+      // so a fresh query would skip the other steps. To avoid that, query the fact just once, before the run.
       const asksForAbsence = users.some(({ when = '' }) =>
         new RegExp(`!\\(?facts\\.${name}\\b|facts\\.${name} (!=|>) 0`).test(when),
       )
@@ -132,8 +128,8 @@ export class PlaybookFacts {
         ...(format === 'json' && { format }),
       }
       const keptDefault = mayBeSkipped === true && { default: format === 'json' ? null : '' }
-      // If several steps have a condition on this fact, the first step might change the fact and so skip the later steps. In that
-      // case, an extra step runs the command once and saves the output for all of them.
+      // Steps that test the same fact must all see the same value, even if the first step changes it.
+      // An extra step therefore runs the command once and saves its output.
       const decidesOnSeveral = hasSeveralUses && users.some(({ when = '' }) => mentionsFact(when))
       if (keep !== undefined) {
         keep()
@@ -166,8 +162,8 @@ function listLeafAndLoopSteps(steps: readonly CustomStep[]): readonly CustomStep
 }
 
 /**
- * True if the step uses a fact in a place that is evaluated at planning time. Two places are evaluated later, during the run: the
- * `when` condition, and a bare `${{ facts.NAME }}` in a file's content or in a command's argv, env or stdin.
+ * True if the step needs the fact's value during planning.
+ * `when` conditions are evaluated later, during the run. So is a bare `${{ facts.NAME }}` in file content, argv, env or stdin.
  */
 function needsFactAtPlanTime(step: CustomStep, mentionsFact: (json: string) => boolean): boolean {
   const { when: _evaluatedDuringRun, command, file, ...otherSettings } = step
@@ -184,8 +180,8 @@ export const isLinesOfFact = (list: unknown): list is string =>
   typeof list === 'string' && /^\$\{\{ lines\(facts\.\w+\) \}\}$/.test(list)
 
 /**
- * Adapts a step to a loop over the output lines of an earlier step. The lines are unknown until the run, so each line is passed
- * as a single argument instead of being split into words. Throws if the step uses the item in an unsupported place.
+ * Adapts a step that loops over the output lines of an earlier step. Throws if it uses the item in an unsupported place.
+ * Each line is passed as one argument, because planning cannot split an unknown line into words.
  */
 export function withRuntimeItem<Step extends CustomStep>(converted: Step): Step {
   const step = JSON.parse(JSON.stringify(converted).replaceAll('words(toText(item))', 'item')) as Step

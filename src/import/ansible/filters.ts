@@ -25,7 +25,7 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
     (name === 'list' && input.hasTuples) ||
     (name === 'bool' && input.kind === 'truth')
   if (isNeedlessCast) return input
-  // The length of a secret is marked as secret too. The only supported use is a test for emptiness, such as `| length > 0`.
+  // Treat the length of a secret as a secret too. It can only be used to test for emptiness, as in `| length > 0`.
   if (name === 'length' && input.cel.startsWith('secret(') && input.whyTreatedAsSecret === undefined)
     return { cel: `size(${input.cel})`, isSecret: true }
   const plainCall = name.startsWith('regex_') ? moveFlagsIntoPattern(call) : call

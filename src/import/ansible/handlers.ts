@@ -32,7 +32,7 @@ const MAX_IMPORT_DEPTH = 10
 /** The handlers of an Ansible play, and the notifications that they have received since they last ran. */
 export class Handlers {
   pending: Notification[] = []
-  /** True once a handler of this play has been converted to steps, so that a handler may run before the current task. */
+  /** True if a handler of this play may run before the current task. */
   mayHaveRun = false
   /** Stub steps that stand in for Ansible handler files that could not be read. */
   #refused: CustomStep[] = []
@@ -90,7 +90,7 @@ export class Handlers {
       for (const notification of notifications) handled.add(notification)
       if (notifications.length === 0) return []
       const causes = [...new Set(notifications.map(({ step }) => step))]
-      // Selecting steps by tag also selects the handlers that those steps trigger, so a handler needs no tags of its own.
+      // Handlers need no tags, because `--tags` automatically selects the handlers of the selected steps.
       return convert(location, { ...inherited, tags: [], causes })
     })
     const unhandled = this.pending.filter(notification => !handled.has(notification))

@@ -84,9 +84,9 @@ function compilePattern(name: string): RegExp {
 const NO_SELECTOR_NEEDED = undefined
 
 /**
- * Converts an Ansible host pattern to the `hosts` list of a group of steps. Returns undefined if all hosts are selected.
- * The pattern's group and host names are reused if they select the same hosts in runbook. Otherwise, each host is listed by name.
- * runbook sorts the hosts of a role by name, so the hosts are also listed when a different order is required.
+ * Converts an Ansible host pattern to a runbook `hosts` list. Returns undefined if all hosts are selected.
+ * The list keeps the pattern's group names where possible. It names each host if the groups would give runbook the wrong hosts or
+ * the wrong order.
  */
 export function chooseHostSelector(
   patternTerms: readonly string[],

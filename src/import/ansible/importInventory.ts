@@ -30,7 +30,7 @@ import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 type VariableMap = { [name: string]: Json }
 
-/** The forms that the playbook's schema allows. */
+/** Patterns for the names and addresses that a playbook accepts. */
 const HOST_NAME = /^[A-Za-z0-9]([\w.-]{0,251}[A-Za-z0-9])?$/
 const ADDRESS = /^[A-Za-z0-9]([\w.:-]*[A-Za-z0-9])?$/
 const MAX_PORT = 65_535
@@ -46,8 +46,8 @@ interface InventoryImportOptions {
    */
   readonly localHost?: string | undefined
   /**
-   * Caches the conversion of inventory values that contain Jinja expressions. An entry is undefined if the value cannot be stored
-   * as a variable, and must be inlined into the steps that use it.
+   * Caches the converted form of inventory values that contain Jinja.
+   * An undefined entry means that the value cannot become a variable, and must be inlined into steps.
    */
   readonly expressions?: ReadonlyMap<InventoryValue, Json | undefined>
   /** Converts a path that is relative to the working directory into a path that is relative to the generated file. */
@@ -233,8 +233,8 @@ function isPlainText(name: string, { value }: InventoryValue): boolean {
 }
 
 /**
- * Describes the Ansible Vault file or `!vault` value that may override a host's variable, if there is any.
- * The overridden plain value must then not be copied to the playbook, because the host would get it instead of the secret.
+ * Names the Ansible Vault file or `!vault` value that may override a host's variable.
+ * The import must not copy such a variable, because the host would get the plain value rather than the secret.
  */
 function nameOverridingVault(name: string, vars: VariableMap, mayBeInVault: VaultNames): string | undefined {
   const encryptedFile = mayBeInVault(name) ? findOverridingVault(vars, name) : undefined
@@ -243,8 +243,8 @@ function nameOverridingVault(name: string, vars: VariableMap, mayBeInVault: Vaul
 }
 
 /**
- * Finds the variables on which a host's Ansible groups disagree, and returns the value that Ansible would pick for each.
- * These values are set on the host itself, because groups become runbook roles, and no role overrides another.
+ * Resolves conflicts between a host's groups: returns the value that Ansible would pick for each variable on which they differ.
+ * These values must be set on the host itself, because runbook has no precedence between groups (roles).
  */
 function resolveGroupConflicts(
   groups: readonly string[],
@@ -261,8 +261,7 @@ function resolveGroupConflicts(
     const ofGroups = groups.map(group => roles.get(group)?.[name])
     const rivalValues = [value, ...ofGroups].filter(one => one !== undefined)
     if (new Set(rivalValues.map(one => canonicalJson(one))).size < 2) return []
-    // Set the variable on the host even if Ansible's value could not be copied. Otherwise, the host's roles would still have
-    // conflicting values. The fallback is an expression that fails when it is evaluated.
+    // The host needs its own value to settle the conflict. If Ansible's value was not imported, use an expression that fails.
     return [[name, value ?? `\${{ refuse("the value of ${name} on this host was not imported") }}`] as const]
   })
 }

@@ -188,8 +188,8 @@ function markAnyVariableAsPossiblySet(path: string): VariableMap {
 }
 
 /**
- * `include_vars` with `dir` is not supported, but the tasks after it are still converted. If the folder contains an Ansible Vault
- * file, this registers the file, so that later tasks know that it may override their variables.
+ * Records that an Ansible Vault file in the folder of `include_vars: dir=…` may override variables.
+ * That task itself is not supported, but later tasks are converted and need this information.
  */
 function letVaultInFolderOverrideVariables(dir: Json | undefined, taskCondition: string, scope: Scope): void {
   const { files, role, store } = scope.fields

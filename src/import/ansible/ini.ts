@@ -33,8 +33,7 @@ export function parseIniInventory(text: string): Inventory | ParseError {
           line,
           message: `[${section}:${sectionKind}] is not a valid section: only :children and :vars are allowed`,
         }
-      // Ansible adds a child group to its parents when it reaches the child's own section, which determines the order of the
-      // children. So move the group to the end of each parent's list.
+      // Ansible orders child groups by where their own sections appear in the file. So move this group to the end in each parent.
       if (!inventory.groups.has(section))
         for (const { children } of inventory.groups.values())
           if (children.delete(section)) children.add(section)

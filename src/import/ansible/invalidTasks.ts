@@ -16,8 +16,7 @@ export function listInvalidTasks(
   const errors = diagnostics.filter(
     error => error.severity === 'error' && error.file === file && !means(error, 'ownCheck'),
   )
-  // A variable that the user has yet to set causes errors in the steps that use it. Those errors disappear once the variable is
-  // set, so do not blame any task while a value is missing.
+  // Blame no task while the user still has to fill in a variable, because the missing value may be the cause of the errors.
   if (errors.length === 0 || diagnostics.some(error => means(error, 'valueMissing'))) return []
   const lineCounter = new LineCounter()
   const found: (readonly [string, string])[] = []

@@ -52,10 +52,10 @@ export function mergeInventory(inventory: Inventory, later: Inventory, file: str
   }
 }
 
-/** The hosts of each group, as Ansible's variable `groups` has them. */
+/** The hosts of each group, as in Ansible's `groups` variable. */
 export type Groups = ReadonlyMap<string, readonly string[]>
 
-/** Lists each group's hosts in Ansible's order: its own as they are written, then those of its children, level by level. */
+/** Lists each group's hosts in Ansible's order: first the group's own hosts, then the hosts of its children, breadth first. */
 export function listHostsByGroup({ hosts, groups }: Inventory): Groups {
   const userGroups = [...groups].filter(([name]) => name !== 'all' && name !== 'ungrouped')
   const ungrouped = [...hosts.keys()].filter(host => userGroups.every(([, group]) => !group.hosts.has(host)))

@@ -14,9 +14,8 @@ import type { VaultNames } from './vaultFiles.ts'
 import { getName, listReferences } from './references.ts'
 
 /**
- * Converts the inventory values that contain Jinja expressions or nested secrets, and adds the results to `known`. A value that
- * refers only to other inventory values can then stay with its group or host in the generated inventory.
- * Returns true if `known` has grown. The caller should then call again, to convert values that depend on the new entries.
+ * Converts the inventory values that contain Jinja or nested secrets, and adds the results to `known`.
+ * Values may depend on each other, so call this repeatedly. It returns false once there is nothing new to add.
  * @param converted the inventory, converted with the current contents of `known`
  */
 export function convertInventoryExpressions(

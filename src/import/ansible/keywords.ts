@@ -17,8 +17,8 @@ import { mergeVariables } from './vaultFiles.ts'
 export interface InheritedContext {
   readonly scope: Scope
   /**
-   * `becomes`, `user` and `login` hold Ansible's `become`, `become_user` and `remote_user` keywords.
-   * Variables such as `ansible_become` can override the keywords.
+   * Ansible's `become` keyword. The next two fields hold `become_user` and `remote_user`.
+   * Variables such as `ansible_become` can override these keywords.
    */
   readonly becomes: boolean
   readonly user?: string
@@ -26,14 +26,14 @@ export interface InheritedContext {
   /** The names of the single-valued keywords, such as `become`, that the enclosing play, blocks and includes have set. */
   readonly keywords?: readonly string[]
   /**
-   * The value that `keywords` had at the innermost `import_role` or `include_role`. If a dependency of that role sets one of
-   * these keywords too, the dependency's setting is ignored.
+   * The keywords that were already set at the innermost `import_role` or `include_role`.
+   * The role's dependencies cannot override them.
    */
   readonly outranking?: readonly string[]
   readonly tags: readonly string[]
   /**
-   * True if the task has or inherits the tag `always`, which overrides the tag `never`.
-   * Tasks do not inherit `always` from a dynamic include such as `include_tasks`.
+   * True if the task has the tag `always`, which overrides the tag `never`. The tag can be inherited, but not from
+   * `include_tasks` or another dynamic include.
    */
   readonly isAlways?: boolean
   /** True below `no_log`. */
@@ -59,7 +59,7 @@ export interface InheritedContext {
   readonly delegate?: string
   /** The hosts of the Ansible play. Absent if the play cannot be converted. */
   readonly targets?: readonly string[]
-  /** The batches into which `serial` divides the hosts that reach this task. `run_once` tasks run on the first of each batch. */
+  /** The task's hosts, divided into batches by `serial`. A `run_once` task runs on the first host of each batch. */
   readonly batches?: readonly (readonly string[])[]
   /** CEL condition that selects the hosts which the Ansible play targets. */
   readonly hostsCondition: string

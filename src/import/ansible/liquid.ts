@@ -40,12 +40,12 @@ export function convertTemplateToLiquid(source: string, scope: Scope, defaults: 
   const options = { ...defaults, ...(settings !== undefined && parseJinjaHeaderOptions(settings)) }
   const nodes = parseTemplate(body.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
-  // Ansible counts a template's trailing newlines before it converts CRLF to LF. So also count them in the unconverted source.
+  // Ansible counts trailing newlines before it converts CRLF to LF, so the original source limits the count.
   const newlinesKeptByAnsible = Math.min(getTrailingNewlines(body).length, getTrailingNewlines(source).length)
   return liquid + writeMissingFinalNewlines(nodes.at(-1), newlinesKeptByAnsible)
 }
 
-/** The output must end in at least as many newlines as the template. Jinja drops the last one, but Ansible adds it back. */
+/** Restores the template's trailing newlines in its output. Jinja drops the last newline, but Ansible adds it back. */
 function writeMissingFinalNewlines(lastNode: TemplateNode | undefined, wantedCount: number): string {
   if (wantedCount === 0) return ''
   const finalText = lastNode?.is === 'text' ? lastNode.text : ''
@@ -71,7 +71,7 @@ class LiquidWriter {
   readonly #macros = new Map<string, Macro>()
   /** The Liquid variables that were initialized with a list literal, as in `{% set a = [] %}`. Only these support `append`. */
   readonly #ownLists = new Set<string>()
-  /** The variables that are set outside of loops and macros. A macro sees these, and not those of its caller. */
+  /** The template's top-level variables. A macro can see them, but cannot see the local variables of its caller. */
   #globals: Scope['fields']['locals'] = new Map()
   #depth = 0
 
@@ -81,7 +81,7 @@ class LiquidWriter {
 
   /**
    * Converts a Jinja template or loop body to Liquid.
-   * In Jinja, a variable set inside an `if` is still visible after it, so such variables are declared at the top.
+   * Variables that are set inside an `if` are declared at the top, because Jinja keeps them visible after the `if`.
    */
   writeScope(nodes: readonly TemplateNode[], around: Scope): string {
     let scope = around
@@ -133,8 +133,7 @@ class LiquidWriter {
           const append = this.#writeAppend(expression, scope)
           if (append !== undefined) return append
           const { cel, isSecret } = requireStandaloneValue(translateExpression(expression, scope))
-          // After `{% set b = a %}`, both Jinja variables point to the same list. The generated Liquid code would update just one
-          // variable on `append`, so `a.append(…)` is unsupported from here on.
+          // `{% set b = a %}` shares one list in Jinja, but not in Liquid. So `a.append(…)` is no longer supported.
           this.#ownLists.delete(cel)
           const variable = shared.get(node.name) ?? this.#allocate(node.name)
           this.#ownLists[expression.is === 'list' && node.to.startsWith('[') ? 'add' : 'delete'](variable)
@@ -190,7 +189,7 @@ class LiquidWriter {
   ): string {
     const [first, ...others] = branches
     if (first === undefined) return this.#writeNodes(otherwise, scope, shared)
-    // Templates use `{% if list.append(x) %}{% endif %}` for its side effect. `append` returns None, so the condition is false.
+    // `{% if list.append(x) %}{% endif %}` is a Jinja idiom for appending to a list. Its condition is always false.
     const append = this.#writeAppend(parseJinjaExpression(first.when), scope)
     const asked = append === undefined ? translateJinja(first.when, scope) : undefined
     const condition = asked ? toCelCondition(asked, asked.isSecret && scope) : 'false'

@@ -94,7 +94,10 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   }
 }
 
-/** runbook has one loop variable, `item`. So each item carries its index, and the item of the enclosing loop. */
+/**
+ * Wraps each loop item in a map that also holds its index and the outer loop's item.
+ * This is needed because runbook has just one loop variable, `item`.
+ */
 function buildIndexedLoopItems(list: Json, isMap: boolean, isNested: boolean): string {
   const items = createCall(isMap ? 'entries' : 'items', [fromPlaybookValue(list)]).cel
   const outerItemField = isNested ? ', "outer": item' : ''
@@ -130,7 +133,7 @@ export function inheritIntoLoop(outer: InheritedContext, loop: Loop, outerWhen: 
   return { ...outer, scope: loop.scope, when: [allOuterConditions] }
 }
 
-/** Returns two CEL lists: the items for which the task's `when` is true, and the value of the body for each of them. */
+/** Translates a task's loop to two CEL lists: the items that pass its `when` condition, and the result for each of these items. */
 export function translateLoopToCel(
   task: VariableMap,
   scope: Scope,
@@ -176,9 +179,8 @@ function chooseLabel(lists: readonly (readonly Json[])[]): string | undefined {
 }
 
 /**
- * Appends a label for the loop item to a step name, so that each iteration has its own name.
- * runbook normally adds a default label by itself, but skips names that contain the word `item`. For such a name, this function
- * adds the default label explicitly.
+ * Appends the loop item's label to a step name, so that each iteration has its own name.
+ * runbook would add a default label by itself, except to a name that contains the word `item`.
  */
 export function appendLoopLabel(stepName: string, loop: Loop): string {
   const label = loop.label ?? (/\bitem\b/.test(stepName) ? 'label(item)' : undefined)

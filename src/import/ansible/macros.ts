@@ -24,7 +24,7 @@ export function parseMacro({ signature, body }: TemplateNode & { is: 'macro' }):
   return { name: getName(call.of), parameters: [...required, ...Object.entries(call.named)], body }
 }
 
-/** A parameter without an argument and without a default is undefined within the macro. */
+/** Binds the arguments of a macro call to the macro's parameters. A missing argument without a default is undefined. */
 export function bindMacroArguments(
   { parameters }: Macro,
   { given, named }: CallArguments,

@@ -89,7 +89,7 @@ function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope)
   return kind === 'env' ? askUserForEnvValue(text, scope) : createLiteral(readPublicKeyFile(text, scope))
 }
 
-/** The environment variable is not read, because a plan must be the same on whichever machine it is made. */
+/** Replaces an environment lookup with an input that the user supplies. A plan must not depend on the machine that makes it. */
 function askUserForEnvValue(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
@@ -98,7 +98,7 @@ function askUserForEnvValue(name: string, scope: Scope): CelValue {
   store.requireInput(variable)
   scope.warn(`${name} is not read from the environment, but from the playbook variable '${variable}'`)
   const onUse: CelValue['onUse'] = use => {
-    // Ansible gives an empty text for a variable that is not in the environment.
+    // Ansible returns '' for an unset environment variable.
     if (use === 'guarded' && !wasAlreadyRequired) store.makeInputDefaultToEmpty(variable)
   }
   return { cel: `vars.${variable}`, kind: 'text', onUse }
@@ -109,8 +109,8 @@ function translateTemplateLookup(name: string, scope: Scope): CelValue {
   const text = scope.readFile(name, 'templates')
   if (text === undefined || resolving.includes(name)) throw new UnsupportedError(`'${name}' cannot be read`)
   const unsupported = new UnsupportedError(`the 'template' lookup of '${name}' is not supported`)
-  // The template is converted with the rules for a string inside a task. Reject the cases in which Ansible's lookup differs: it
-  // parses output that looks like a list or a map, and it handles backslashes differently.
+  // We convert the template like an ordinary string in a task, so reject templates that Ansible's lookup treats differently.
+  // For example, the lookup parses output that looks like a list or a map.
   const looksLikeListOrMap = /^(\[|\{(?![{%#]))/.test(text)
   const hasBackslashInTag = /\{[{%][^}]*\\/.test(text)
   const hasOptionsOrCrlf = text.startsWith('#jinja2') || text.includes('\r')

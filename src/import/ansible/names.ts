@@ -38,7 +38,7 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
   const { locals, loopVars, params, resolving: namesBeingResolved, store } = scope.fields
   const isParameter = Object.hasOwn(params, name)
   const selfReferences = namesBeingResolved.filter(outerName => outerName === name).length
-  // A role parameter may use its own name once: in `port: "{{ port }}"`, the inner `port` is the caller's variable.
+  // `port: "{{ port }}"` is not circular in a role parameter, because the inner `port` is the caller's variable.
   const parameterReadsCallersVariable = isParameter && selfReferences === 1
   if (selfReferences > 0 && !parameterReadsCallersVariable)
     throw new UnsupportedError(`the variable '${name}' refers to itself`)
@@ -57,8 +57,8 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
 }
 
 /**
- * A `set_fact` task with a `when` sets its variable on some hosts only. If an `include_vars` task or a role defines the same
- * variable later in the play, the hosts that skipped the `set_fact` must get that later value. This function combines the two.
+ * Resolves a variable that a conditional `set_fact` has set, and that a later file or role has defined again.
+ * Hosts that ran the `set_fact` keep its value. Hosts that skipped it get the later definition.
  */
 function useLaterVarsWhereSetFactWasSkipped(name: string, value: CelValue, scope: Scope): CelValue {
   const setFact = scope.fields.store.conditionalSetFacts.get(value)
@@ -89,8 +89,8 @@ export function assignVariable(
     return
   }
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
-  // A `set_fact` may overwrite a `register` variable, as in `node: "{{ node.stdout }}"`. On hosts that skip the task, Ansible
-  // keeps the whole result object. runbook has no such object, so using the variable on those hosts is an error.
+  // A `set_fact` may overwrite a task's result, as in `node: "{{ node.stdout }}"`. Hosts that skip the `set_fact` would
+  // still see the whole result object. runbook cannot represent that object, so reading it is an error.
   const kept =
     current && hasOnlyFields(current)
       ? createRefusal(`${name} is a registered task result on this host, which runbook cannot use as a value`)
@@ -121,10 +121,7 @@ function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): J
   return singleExpression ?? { json: convertValue(ansibleValue, scope, [name]) }
 }
 
-/**
- * Returns the scope for converting a variable's definition. Other tasks reuse the converted variable, so the scope includes all
- * hosts, even the hosts that skip the current task.
- */
+/** Returns the scope for converting a variable's definition. It includes all hosts, because other tasks reuse the variable. */
 function createDefinitionScope(name: string, scope: Scope): Scope {
   return scope.onAllHosts().with({ locals: new Map(), resolving: [...scope.fields.resolving, name] })
 }
@@ -143,7 +140,7 @@ function storeAsPlaybookVariable(
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
   if (value.cel.includes('string(secret(')) return splitDefinitionAroundSecrets(name, converted)
-  // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
+  // Inline a value that uses a loop's `item` or a step's result, because a playbook variable cannot refer to either.
   if (usesLoopItem(value.cel) || store.facts.usesSavedResult(value.cel)) return value
   if (value.isSecret || value.mayBeOmitted || value.readField !== undefined) return value
   const { definedIf } = value
@@ -161,8 +158,8 @@ function storeAsPlaybookVariable(
 }
 
 /**
- * Handles a definition such as "user:{{ password }}". A runbook variable cannot embed a secret in a longer string, so no variable
- * is created. Instead, the string is split into pieces, which are inlined wherever the Ansible variable is used.
+ * Splits a definition such as "user:{{ password }}" into parts, which are inlined wherever the variable is used.
+ * A runbook variable cannot hold a secret inside a longer string.
  */
 function splitDefinitionAroundSecrets(name: string, definition: JsonOrCel): CelValue {
   const isAlreadySplit = 'pieces' in definition

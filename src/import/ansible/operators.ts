@@ -108,10 +108,7 @@ const EMPTINESS_TESTS: { readonly [comparison: string]: '==' | '!=' } = {
   '>= 1': '!=',
 }
 
-/**
- * Translates a test such as `password | length > 0` to a comparison with the empty string. At planning time, runbook does not
- * know the length of a secret, but it does support that comparison.
- */
+/** Translates `password | length > 0` to `password != ""`, because runbook does not know a secret's length during planning. */
 function translateEmptinessOfSecret(
   comparison: string,
   length: CelValue,
@@ -124,8 +121,7 @@ function translateEmptinessOfSecret(
     .evaluatePerHost(measured)
     .flatMap(({ value }) => (isDeferredSecret(value) ? [value] : []))
   if (secrets.length === 0) return undefined
-  // A secret is normally assumed to be non-empty. SOPS does not encrypt empty values, so for a secret from a SOPS file the
-  // comparison is exact and needs no warning.
+  // Warn that runbook assumes secrets to be non-empty. SOPS secrets need no warning, because SOPS never encrypts empty values.
   const isInSopsFile = ({ reference }: (typeof secrets)[number]): boolean =>
     scope.fields.store.sopsFiles.values().some(({ variables }) => variables.has(`secret("${reference}")`))
   if (!secrets.every(isInSopsFile)) scope.warnOutcomeMayDiffer(SECRET_ASSUMED_NOT_EMPTY)
@@ -169,10 +165,7 @@ export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
   return createCompound(texts.map(asOperand).join(' + '), 'text')
 }
 
-/**
- * True if the variable is derived from the host's operating system, and is never an unsupported name such as 'Windows'.
- * A comparison such as `os == 'Windows'` is then known to be false.
- */
+/** True if the variable always holds the name of a supported operating system. `os == 'Windows'` is then known to be false. */
 function isVariableWithSupportedOsName({ cel }: CelValue, scope: Scope): boolean {
   const mayComputeAnyName = !/^vars\.\w+$/.test(cel)
   if (mayComputeAnyName) return false

@@ -6,7 +6,7 @@ import type { Scope } from './scope.ts'
 import { listAllSteps } from './task.ts'
 import { fallBackIfUnsupported } from './unsupported.ts'
 
-/** The `creates` or `removes` argument of an Ansible command, read back from the converted step. */
+/** The `creates` or `removes` argument of a converted Ansible command. */
 interface PathGuard {
   readonly key: 'creates' | 'removes'
   readonly path: string
@@ -18,12 +18,12 @@ const PATH_AS_ONE_WORD = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 
 /**
- * Rewrites `creates` and `removes` as `when` conditions where runbook would be stricter than Ansible. Ansible uses the path just
- * to skip the command. runbook also treats it as a postcondition, and fails the step unless the command creates or removes the
- * path.
- * - The postcondition is kept if the command line evidently creates or removes the path, and no later step writes that path. This
- *   lets the plan predict whether the step will run.
- * - Otherwise, it becomes a `when` condition. Where that is impossible, as in a loop, it is kept and the user gets a warning.
+ * Rewrites `creates` and `removes` as `when` conditions, because runbook treats these keys more strictly than Ansible.
+ * Ansible just skips the command. runbook also fails the step if the command does not create or remove the path.
+ *
+ * The key is kept in two cases:
+ * - The command clearly creates or removes the path, and no later step writes it. The plan can then predict the step.
+ * - A condition is impossible, as in a loop. The user then gets a warning.
  */
 export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, report: ImportReport): void {
   const allSteps = listAllSteps(steps)

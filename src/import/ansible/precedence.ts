@@ -73,11 +73,10 @@ export function listHostLayers(
 }
 
 /**
- * Selects the inventory values to import. A value is kept if it takes effect on at least one host.
- * A value that is overridden on all current hosts may still be needed by a host that is added later. Such a value is kept if
- * runbook's precedence rules would override it too: a host overrides a group, and both override the group `all`.
- * @param isCopied returns true if a value is imported unchanged. An overridden value is kept only if this is true for the value
- *   and for everything that overrides it. Otherwise, the value could take effect because its override was dropped.
+ * Selects the inventory values to import.
+ * Even a value that is overridden on all hosts may be needed by a host that is added later. We keep it if runbook would override
+ * it too. In runbook, a host overrides a group, and both override the group `all`.
+ * @param isCopied tells whether a value is imported unchanged. A hidden value must not take effect because its override was lost.
  */
 export function selectValuesToKeep(
   layersByHost: readonly (readonly [host: string, layers: readonly InventoryValues[]])[],

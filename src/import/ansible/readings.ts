@@ -52,7 +52,7 @@ const FILE_TYPES: { readonly [type: string]: readonly string[] } = {
   any: [],
 }
 
-/** Shell script that looks for the pattern $1 in the file $2. As in Python, a Windows line end is not part of its line. */
+/** Shell script that searches the file $2 for the pattern $1. It ignores Windows line endings, as Python does. */
 const HAS_LINE = String.raw`sed 's/\r$//' "$2" | grep -qP -e "$1"`
 
 const readFind: Reader = (args, context) => {
@@ -95,7 +95,7 @@ const readFind: Reader = (args, context) => {
   })
 }
 
-/** Stores a map as `ansible_facts.NAME` for later tasks. Hosts that skip this task or get no answer keep the previous value. */
+/** Stores a map as `ansible_facts.NAME` for later tasks. Hosts on which this task is skipped or fails keep the previous value. */
 function storeGatheredAnsibleFact(
   name: string,
   cel: string,
@@ -164,8 +164,7 @@ const TEST_HTTP_200_SCRIPT = `[ "$1" != true ] || [ "$(curl -sL --max-time 20 -o
 const readUri: Reader = (args, context) => {
   args.ignore('return_content', 'body_format', 'timeout')
   args.requireDefaults({ method: 'GET', status_code: 200, validate_certs: true })
-  // The request becomes a playbook fact, and runbook runs a fact's command on every host, whatever the task's `when` says.
-  // So pass the value of `when` to the script, which skips the request if it is false.
+  // runbook runs the command of a fact on every host, so the script itself has to check the task's `when`.
   const isKnown = context.scope.onAllHosts().isKnownFromInventory(context.when)
   const script = 'if [ "$1" = true ]; then curl -fsSL --max-time 20 -- "$2"; else echo {}; fi'
   const runs = isKnown && context.when !== 'true' ? `\${{ string(${context.when}) }}` : 'true'
@@ -250,8 +249,7 @@ export function readModuleResult(
   { isHandler, isOnLocalhost }: { readonly isHandler: boolean; readonly isOnLocalhost: boolean },
 ): CelValue | undefined {
   const read = getOwn(READERS, module)
-  // An Ansible `uri` task is converted here only if it fetches data: it runs once on localhost and saves the response.
-  // Most other `uri` tasks are converted elsewhere, to a step that waits for the URL.
+  // A `uri` task becomes a playbook fact only if its purpose is to fetch data. Most other `uri` tasks become a wait for the URL.
   const wantsAnswer = isOnLocalhost && task['register'] !== undefined && task['until'] === undefined
   if (read === undefined || (module === 'uri' && !wantsAnswer)) return undefined
   if (read === readUnit && Object.keys(values).join() !== 'name') return undefined

@@ -24,7 +24,7 @@ export function listReferences(value: unknown): readonly string[] {
   return [...references]
 }
 
-/** @param renamed the new reference for each old one, as from 'vars.port_2' to 'vars.port' */
+/** @param renamed maps old references to new references, such as 'vars.port_2' to 'vars.port' */
 export function renameReferences<T>(value: T, renamed: ReadonlyMap<string, string>): T {
   return mapTexts(value, text =>
     text.replaceAll(

@@ -7,8 +7,10 @@ const MAX_CHARS = 200_000
 const INDENT_DEEPER_THAN_ANY_PARENT = ' '.repeat(40)
 
 /**
- * Rewrites what Ansible's parser accepts and the YAML standard does not: lines within brackets or quotes that are indented too
- * little, and a key that stands twice, of which the last counts. Line numbers stay. Returns the text as it is if it has other errors.
+ * Repairs invalid YAML that Ansible accepts, without changing line numbers. There are two repairs:
+ * - Lines inside brackets or quotes get their missing indentation.
+ * - If a key is duplicated, only its last occurrence is kept.
+ * Text with any other error is returned unchanged.
  */
 export function relaxYaml(written: string): string {
   let text = written

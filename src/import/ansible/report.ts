@@ -29,10 +29,7 @@ export class ImportReport {
   readonly tasks = new Map<string, boolean>()
   /** Number of roles and files that could not be read, so that the tasks inside them are missing from `tasks`. */
   unread = 0
-  /**
-   * The built-in playbook sections, such as `swarm:`, that could replace some of the imported tasks.
-   * Maps each section to a host on which the first such task runs.
-   */
+  /** The built-in playbook sections, such as `swarm:`, that could replace imported tasks. Each maps to a host of such a task. */
   readonly sections = new Map<Section, string | undefined>()
   /** True if a stub step would block `runbook apply` on at least one host, regardless of the host's operating system. */
   isUnfinished = false

@@ -107,7 +107,7 @@ export interface FallibleRead {
 
 /**
  * Defines a playbook fact that tells whether a read-only Ansible task would fail.
- * @param testCommand a command that exits with an error on exactly the hosts where the task would fail
+ * @param testCommand a command that fails in the same cases as the task
  */
 export function defineExitCodeFact(context: ResultContext, testCommand: readonly string[]): FallibleRead {
   const { name, scope, afterFailure } = context
@@ -121,7 +121,7 @@ export function defineExitCodeFact(context: ResultContext, testCommand: readonly
     )
   const defineOutputFact: FallibleRead['defineOutputFact'] = (argv, format, suffix) => {
     if (!playIgnoresFailure) return { cel: defineFact(context, argv, format, suffix) }
-    // If the command of a fact fails, planning fails, even if the steps that use the fact are skipped. So print `{}` on failure.
+    // A failing fact command would stop the planning, even if no step needs the fact. So print `{}` on failure.
     const neverFailingArgv = shellScript('"$@" || echo {}', ...argv)
     const output = { cel: defineFact(context, neverFailingArgv, format, suffix) }
     const errorIfUsed = createRefusal(`the task that registers '${name}' failed, so it has no result`)
@@ -196,9 +196,9 @@ export function defineCommandFacts(
 }
 
 /**
- * Builds the `register` value of a command that may change the host. Such a command cannot run during planning, so its step saves
- * stdout, stderr and the exit code to files, which playbook facts then read.
- * @param wrap rewrites the step to save those files in the given folder. It is called only if a later step uses the result.
+ * Builds the `register` value of a command that cannot run during planning, because it may change the host.
+ * The step saves its output and exit code to files, and playbook facts read these files.
+ * @param wrap rewrites the step to save the files in the given folder. Called only if a later step uses the result.
  */
 export function defineSavedResultFacts(
   context: ResultContext,

@@ -108,10 +108,7 @@ export function withRoleAndDependencyVars(
   return withRoleVarsExceptDependencies(role, scope)
 }
 
-/**
- * Adds the variables of the enclosing roles to a scope, from the outermost role to the current role, so that inner roles override
- * outer roles. Variables of dependencies are added for the current role only.
- */
+/** Adds the variables of the current role, its dependencies and its calling roles to a scope. Inner roles override outer roles. */
 export function withRoleChain(outer: Scope): Scope {
   const { roleChain = [] } = outer.fields
   const [callingRoles, currentRole] = [roleChain.slice(0, -1), roleChain.at(-1)]
@@ -139,8 +136,8 @@ function withRoleVarsExceptDependencies({ name, vars: entryVars = {} }: RoleWith
 }
 
 /**
- * Adds the parameters of a dynamic include, or of an entry in `roles`, to the scope. Include parameters override role parameters.
- * But when a role calls another role from a task, the calling role's parameters override the include parameters.
+ * Adds the parameters of a dynamic include, or of an entry in `roles`, to the scope.
+ * Include parameters normally override role parameters. The precedence is reversed when one role includes another role.
  */
 export function withIncludeParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
   const caller = scope.fields.paramsBySource

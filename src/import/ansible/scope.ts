@@ -21,15 +21,12 @@ const MAX_SITUATIONS = 500
 interface ScopeFields {
   readonly store: PlaybookVariables
   readonly files: PlaybookFiles
-  /**
-   * Describes the current Ansible play. `becomesRoot` is true if the play gathers facts as root, false if it does so as the SSH
-   * user, and absent for any other user.
-   */
+  /** The current Ansible play. `becomesRoot` tells whether it gathers facts as root (true) or as the SSH user (false). */
   readonly play?: {
     readonly hosts?: readonly string[]
     /**
-     * The hosts of the part of the play that is being converted, sorted by the play's `order`.
-     * A play has several parts if its `serial` lists several batch sizes.
+     * The hosts that are being converted, sorted by the play's `order`.
+     * With a list such as `serial: [1, 5]`, the hosts of each batch size are converted separately.
      */
     readonly targets?: readonly string[]
     readonly roles?: readonly string[]
@@ -38,15 +35,12 @@ interface ScopeFields {
   readonly role?: string
   /** The Ansible roles that are currently being converted, from the outermost role to the current role. */
   readonly roleChain?: readonly RoleWithVars[]
-  /** The values of `defaults` and `vars` before the outermost role in `roleChain` was entered. */
+  /** The role defaults and variables as they were before the outermost role was entered. */
   readonly beforeRoles?: Pick<ScopeFields, 'defaults' | 'vars'>
   /** Ansible role defaults, not yet converted. The inventory overrides them, and `vars` overrides the inventory. */
   readonly defaults: VariableMap
   readonly vars: VariableMap
-  /**
-   * The subset of `vars` that was set on blocks and tasks. It is kept separately, so that it can override the variables of a role
-   * that such a task includes.
-   */
+  /** The variables of blocks and tasks. They are tracked separately, because they override the variables of an included role. */
   readonly taskVars: VariableMap
   /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
@@ -57,10 +51,7 @@ interface ScopeFields {
   /** The Ansible variables whose definitions are being converted, outermost first. Used to detect circular references. */
   readonly resolving: readonly string[]
   readonly situations: readonly SampleContext[]
-  /**
-   * True if the expression is always evaluated, because no enclosing condition can skip it.
-   * If such an expression uses an undefined variable, the user is required to set the variable.
-   */
+  /** True if no enclosing condition can skip the expression. Any undefined variable in it is then a required input. */
   readonly isUnconditional: boolean
 }
 
@@ -191,7 +182,7 @@ export class Scope {
     return this.evaluatePerHost(condition).every(({ value }) => value === false)
   }
 
-  /** Narrows the scope to the hosts and loop items that may satisfy the condition. If none does, all are kept. */
+  /** Narrows the scope to the hosts and loop items that may satisfy the condition. The scope is never narrowed to nothing. */
   assuming(condition: string): Scope {
     if (condition === 'true') return this
     const samples = this.evaluatePerHost(condition)

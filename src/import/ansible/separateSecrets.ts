@@ -16,7 +16,7 @@ interface Sources {
   readonly varsFiles: VarsFiles
 }
 
-/** Replaces each secret in a value by a reference to a new variable, which is added to `secrets`. */
+/** Replaces each secret in a value with a reference to a new variable. Adds the new variable names to `secrets`. */
 function referToSecrets(value: Json, key: string, name: string, secrets: Set<string>): Json {
   if (isSecretVariable(key, value)) {
     const variable = name.replaceAll(/\W/g, '_')

@@ -81,8 +81,8 @@ export function markFactsSetInLoopAsUnusable(
 const UNLESS_DEFINED = /^notlookup\('(ansible\.builtin\.)?varnames','\^'[+~]item\.key[+~]'\$'\)$/
 
 /**
- * Handles a common idiom for defaults: `include_vars` loads a map, and a `set_fact` loop then turns each key of the map into a
- * variable, unless that variable is already defined.
+ * Converts a common idiom for defaults: a `set_fact` loop that turns each key of a map into a variable, unless the variable is
+ * already defined. The map must come from `include_vars`.
  */
 function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope: Scope): void {
   const { varsIncludes } = scope.fields.store
@@ -174,8 +174,8 @@ const BOOLEAN_WORD = /^(true|false|yes|no)$/i
 const isBooleanWord = (value: Json): boolean => typeof value === 'string' && BOOLEAN_WORD.test(value)
 
 /**
- * Ansible's `set_fact` converts strings such as 'yes' to booleans, even if a Jinja expression produces the string. This adds the
- * same conversion to the translated expression. Returns undefined if the expression yields no such string on any host.
+ * Imitates Ansible's `set_fact`, which converts a result such as 'yes' to a boolean.
+ * Returns undefined if no host needs the conversion.
  */
 function coerceTemplatedYesNo(name: string, raw: Json, scope: Scope): CelValue | undefined {
   if (typeof raw !== 'string' || !/\{[{%]/.test(raw)) return undefined

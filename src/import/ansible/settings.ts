@@ -61,8 +61,7 @@ export function getDefaultLogin(settings: Settings): VariableMap {
 export function reportSettings({ file, values }: Settings): readonly ImportReportEntry[] {
   return [...values].map(([name, { value, line }]) => {
     const decision = decideSetting(name, value) ?? differsFromAnsible('runbook does not know this setting')
-    // Many settings make no difference on the hosts. Leave their names out of the message, so that settings with the same reason
-    // share one message.
+    // Omit the name of a harmless setting, so that the report can group many such settings under one message.
     const subject = decision.effect === 'none' ? 'the setting' : `'${name}'`
     return { file, line, at: name, ...reportDecision(subject, decision) }
   })

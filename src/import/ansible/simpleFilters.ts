@@ -1,6 +1,9 @@
 import type { ValueKind } from './celValue.ts'
 
-/** `$0` is a filter's input or a method's receiver, and `$1` its first argument; `#0` and `#1` are their string forms. */
+/**
+ * A CEL template for a Jinja filter or method. `$0` stands for the input and `$1` for the first argument.
+ * `#0` and `#1` are the same values as strings.
+ */
 export type CelTemplate = readonly [parameters: string, cel: string, kind?: ValueKind]
 
 export const SIMPLE_FILTERS: { readonly [name: string]: CelTemplate } = {
@@ -72,7 +75,7 @@ export const SIMPLE_FILTERS: { readonly [name: string]: CelTemplate } = {
 
 export const FILTERS_WITH_TUPLES: ReadonlySet<string> = new Set(['product', 'subelements', 'zip'])
 
-/** The first line, the start of each line and the last line in each style of the filter `comment`. */
+/** The styles of Ansible's `comment` filter, each as [header, line prefix, footer]. */
 export const COMMENT_STYLES: ReadonlyMap<unknown, readonly [string, string, string]> = new Map([
   ['plain', ['', '# ', '']],
   ['erlang', ['', '% ', '']],

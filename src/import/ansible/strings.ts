@@ -42,7 +42,7 @@ export function convertString(text: string, scope: Scope): string {
   if (parts.length === 1 && last?.mayBeOmitted) return toInterpolation(last)
   const print = (some: readonly CelValue[]): string =>
     some.map(part => toInterpolation(toPythonStyleText(part, scope))).join('')
-  // The result must end in at least as many newlines as the string. Jinja drops the last one, but Ansible adds it back.
+  // Keep the string's trailing newlines. Jinja drops the last newline, but Ansible adds it back.
   const solid = parts.findLastIndex(
     part =>
       part.isSecret ??
@@ -92,8 +92,8 @@ function toInterpolation({ cel, constant }: CelValue): string {
 
 /** Converts the Jinja in all strings of a value. Secrets are replaced by environment variables named after `path`. */
 export function convertValue(value: Json, scope: Scope, path: readonly string[]): Json {
-  // A URL with a password normally becomes an environment variable that is named after `path`. The items of every loop have the
-  // same paths (item.0, item.1, …), so those names would collide. Reject such a URL instead.
+  // Reject a URL with a password in a loop item. Its environment variable would be named after its path, such as `item.0`,
+  // and that name would collide with other loops.
   if (path[0] === 'item' && typeof value === 'string') rejectUrlPassword(value)
   if (isSecretVariable(path.at(-1) ?? '', value)) return toInterpolation(createSecret(...path))
   if (typeof value === 'string') {

@@ -75,7 +75,7 @@ export type ModuleTable = { readonly [name: string]: ModuleConverter }
 type Argv = readonly string[]
 type CommandStep = { readonly command: Exclude<CustomStep['command'], string | undefined> }
 
-/** Builds a command step that is skipped if `check` succeeds. Handlers get no check, because they run only when notified. */
+/** Builds a command step that is skipped if `check` succeeds. A handler ignores `check`, because it runs only when notified. */
 export function checkedCommand(task: TaskContext, argv: Argv, check: Argv): CommandStep {
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }

@@ -7,7 +7,7 @@ export class MissingFileError extends UnsupportedError {
   }
 }
 
-/** Thrown for a `failed_when` that a step's exit codes cannot express. */
+/** Thrown if a task's `failed_when` tests more than the exit code. */
 export class FailsByOutputError extends UnsupportedError {}
 
 export function fallBackIfUnsupported<Result>(fallback: Result, translate: () => Result): Result {

@@ -68,8 +68,7 @@ export function findLogin(host: SampleHost, inherited: InheritedContext): string
     const ansibleUser = evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.login, host, scope)
     return ansibleUser === undefined ? remoteUserKeyword : stringifyValue(ansibleUser)
   } catch (error) {
-    // If the inventory sets the SSH user to a computed or encrypted value, the import leaves a TODO to fill it in by hand. So
-    // refer to whichever user the host will have in the playbook.
+    // The SSH user in the inventory could not be imported, so it has to be filled in by hand. Refer to that future value.
     const willBeFilledInByHandInHostEntry = error instanceof UnsupportedError && !isSetOutsideInventory
     if (willBeFilledInByHandInHostEntry) return LOGIN_USER
     throw error
@@ -107,7 +106,7 @@ function evaluateLoginOrBecomeVariable(
   return undefined
 }
 
-/** Returns undefined if the value cannot be told at import time. */
+/** Returns undefined if the value is unknown at import time. */
 function evaluateOnHostOrNullIfUnset(variable: CelValue, host: SampleHost, scope: Scope): Json | undefined {
   const { cel } = createCelTernary(getDefinedCondition(variable), variable, createLiteral(null))
   return scope.onHost(host).evaluateIfSameEverywhere(cel)

@@ -18,10 +18,7 @@ export interface IncludedVariables {
   readonly files: readonly { readonly when: string; readonly name: string; readonly values: VariableMap }[]
   /** True if it is an error when none of the candidate files applies. */
   readonly isRequired: boolean
-  /**
-   * Set for an entry of `vars_files`: the play's variables at the time when the file was loaded. If a variable has changed since
-   * then, the newer value overrides the file.
-   */
+  /** The play's variables at the time when this `vars_files` entry was loaded. Later changes to them override the file. */
   readonly playVarsAtLoad?: VariableMap
 }
 
@@ -42,7 +39,7 @@ export function listVarsIncludesWeakestFirst(
 
 export const isFromIncludeVarsTask = (layer: IncludedVariables): boolean => layer.playVarsAtLoad === undefined
 
-/** `whyUnusable` completes an error message that begins with the variable's name. */
+/** A variable's value, or the reason why it cannot be used. The reason is printed after the variable's name. */
 export type VariableValue = CelValue | { readonly whyUnusable: string }
 
 /** Describes the Ansible variable from which a variable of the generated playbook was made. */
@@ -57,10 +54,7 @@ export interface RoleKnowledge {
   /** Maps the name of each group of steps to the Ansible role that the group came from. */
   readonly roles: ReadonlyMap<string, string>
   readonly origins: ReadonlyMap<string, VariableOrigin>
-  /**
-   * The literal default values of each Ansible role, by role name. They supply the defaults that the converted steps never read,
-   * because the inventory or a role parameter overrides them on all hosts.
-   */
+  /** The literal defaults of each Ansible role, by role name. This preserves defaults that are overridden on all hosts. */
   readonly overriddenDefaults: ReadonlyMap<string, VariableMap>
   /** Maps each template's output path to the same path without the number that was appended to make it unique. */
   readonly templateNames: ReadonlyMap<string, string>
@@ -89,10 +83,7 @@ export class PlaybookVariables {
   varsIncludes: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. */
   setByTasks = new Map<string, VariableValue>()
-  /**
-   * For each value that a conditional `set_fact` has assigned: the task's `when`, and the value that the variable had from
-   * variable files at that point. Used to detect that a later file has redefined the variable.
-   */
+  /** Remembers each conditional `set_fact`, so that we can detect when a later file redefines its variable. */
   readonly conditionalSetFacts = new WeakMap<CelValue, ConditionalSetFact>()
   /** Facts that modules such as `getent` have gathered, by their name under `ansible_facts`. */
   readonly gathered = new Map<string, CelValue>()
@@ -106,8 +97,8 @@ export class PlaybookVariables {
    */
   unsetSecrets: readonly string[] = []
   /**
-   * Inventory variables that some hosts lack, and that a task has used without a role default. These names are reserved, because
-   * a default of the same name from another role would define the variable on those hosts.
+   * Inventory variables that a task uses, but that are undefined on some hosts.
+   * Their names are reserved, so that another role's default cannot define them by accident.
    */
   readonly undefinedOnSomeHosts = new Set<string>()
   mayBeInVault: VaultNames = () => true
@@ -115,11 +106,11 @@ export class PlaybookVariables {
   sopsFiles: ReadonlyMap<string, SopsFile> = new Map()
   /** Variables that the playbook uses and that an Ansible Vault file may override. */
   readonly namesTreatedAsSecret = new Set<string>()
-  /** When several inventories are imported: the variables that are set on some of their hosts but not on all. */
+  /** When several inventories are imported: the variables that only some hosts have. */
   unevenNames: ReadonlyMap<string, { readonly isAbsentFromAnInventory: boolean }> = new Map()
-  /** The variables of `unevenNames` that one inventory lacks entirely, and that a task has used without a role default. */
+  /** Variables that a task uses, but that are undefined in at least one inventory. */
   readonly undeclaredNames = new Set<string>()
-  /** The variable names seen so far that were set by a play ('play') or passed to a role ('parameter'). */
+  /** Records whether each variable name comes from a play or from a role parameter. */
   readonly givenNames = new Map<string, 'play' | 'parameter'>()
   readonly origins = new Map<string, VariableOrigin>()
   readonly overriddenDefaults = new Map<string, { [name: string]: Json }>()
@@ -197,10 +188,9 @@ export class PlaybookVariables {
   }
 
   /**
-   * Registers a list or map that comes from a SOPS file. Expressions then refer to the variable by name, so they also see members
-   * that the user adds to the file later. Returns false if no SOPS file has the variable, or if its name is taken.
-   * @param shape the current contents. They are used to evaluate expressions during the import, and are not written to the
-   *   playbook.
+   * Registers a list or map from a SOPS file. Returns false if no SOPS file has the variable, or if its name is taken.
+   * Expressions refer to it by name, so they will also see members that the user adds later.
+   * @param shape the current contents, for use during the import only
    */
   noteSopsCollection(name: string, shape: Json): boolean {
     if (!this.#isInSopsFile(name) || this.isInventoryVariable(name)) return false
@@ -212,8 +202,8 @@ export class PlaybookVariables {
   }
 
   /**
-   * True if this inventory variable is set on the same hosts for the current play as in the generated playbook.
-   * The two can differ, because an imported playbook in another folder may have its own `group_vars`.
+   * True if the current play and the generated playbook agree on which hosts have this variable.
+   * They can disagree if the play comes from another folder with its own `group_vars`.
    */
   hasUsualOwners(name: string): boolean {
     return [...this.inventory].every(
@@ -224,7 +214,7 @@ export class PlaybookVariables {
 
   /**
    * Adds a playbook variable and returns its name. If the name is taken, a number is appended.
-   * @param yieldsToHosts true for a role default. It may share its name with an inventory variable, which then overrides it.
+   * @param yieldsToHosts true for a role default, which an inventory variable of the same name may override
    */
   define(wanted: string, value: Json, yieldsToHosts = false): string {
     rejectOverlongExpressions(value)
@@ -238,8 +228,8 @@ export class PlaybookVariables {
       if (canonicalJson(this.playbookVars[name] ?? null) !== canonicalJson(value)) continue
       const builtin = /^(ansible_|groups$)/.test(base) ? 'builtin' : 'other'
       const kind = yieldsToHosts ? 'default' : (this.givenNames.get(base) ?? builtin)
-      // If a role default was renamed to avoid an inventory variable, store the new name as its `base`. Otherwise, the role's
-      // file would get the original name back later, and the inventory variable would override the default.
+      // A role default that was renamed to avoid an inventory variable must keep its new name in the role's file.
+      // Under its original name, the inventory variable would override it.
       const keepsName = yieldsToHosts && (this.isInventoryVariable(base) || this.#isSetElsewhere(base))
       this.origins.getOrInsert(name, { base: keepsName ? name : base, kind })
       return name

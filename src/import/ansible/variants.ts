@@ -20,9 +20,8 @@ export interface Variant {
 const MAX_VARIANTS = 24
 
 /**
- * Converts a module call.
- * If a variable decides the kind of step, as in `state: "{{ item.state }}"`, generates one variant per value.
- * The variants' conditions reject any other value, so that a later change of the variable is not silently ignored.
+ * Converts a module call. An argument such as `state: "{{ item.state }}"` produces one variant of the steps per possible value.
+ * Any other value causes an error, so that a later change of the variable is not silently ignored.
  */
 export function convertVariants(
   convert: ModuleConverter,
@@ -69,8 +68,7 @@ function splitByValue(
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       const holders = samples.filter(sample => sample.value === value)
-      // Ignore a missing file that is specific to an operating system, such as `RedHat.conf`, because perhaps no host runs it.
-      // If a host does, planning fails later.
+      // A missing file such as `RedHat.conf` is harmless if no host runs that system. If a host does run it, planning fails later.
       const isOfOtherSystem = error instanceof MissingFileError && holders.every(dependsOnHostOs)
       if (holders.length > 0 && !isOfOtherSystem) throw error
       differences.length = before

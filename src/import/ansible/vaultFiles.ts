@@ -1,7 +1,6 @@
 /**
- * The import never decrypts an Ansible Vault file, so it must assume that the file may set any variable. When such a file is
- * merged into a map of variables, the map gets a marker under the key '*'. The marker lists the variables that were set before
- * the file, and that the file may therefore override.
+ * Tracks which variables an Ansible Vault file may override. The import never decrypts the file, so any variable may be in it.
+ * A map of variables records such a file under the key '*', with the names of the variables that were set before it.
  */
 import type { VariableMap } from './samples.ts'
 
@@ -9,7 +8,7 @@ export const ENCRYPTED_FILE_KEY = '*'
 
 type EncryptedFileMarker = { readonly file: string; readonly namesSetBefore: readonly string[] }
 
-/** Says whether an encrypted file may set the variable of this name. */
+/** Returns true if an encrypted file may set the named variable. */
 export type VaultNames = (name: string) => boolean
 
 export const isEncrypted = (text: string | undefined): boolean => text?.startsWith('$ANSIBLE_VAULT') === true
@@ -59,7 +58,7 @@ export interface SopsFile {
   /** Relative to the converted playbook. */
   readonly path: string
   readonly names: readonly string[]
-  /** The text of a dummy Ansible vars file that has the same variables as the SOPS file, each with a fake `!vault` value. */
+  /** An Ansible vars file that imitates the SOPS file. It has the same variables, with fake `!vault` values. */
   readonly standIn: string
   /**
    * Maps each secret reference that the conversion generates, such as `secret("env:TOKEN")`, to its replacement, such as

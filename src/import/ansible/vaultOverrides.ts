@@ -71,8 +71,8 @@ export function describeVaultOverride(name: string, { files }: VaultOverride): s
 }
 
 /**
- * The import cannot read Ansible Vault files, so a variable that such a file may set becomes a secret that the user has to
- * provide in an environment variable. Returns the reference to that secret.
+ * Turns a variable that an Ansible Vault file may set into a secret, which the user supplies as an environment variable.
+ * This is needed because the import cannot read vault files.
  * @param plaintextValue the variable's value from unencrypted files
  * @throws UnsupportedError if that value is a list, map or boolean, because a secret is always a string
  */

@@ -13,10 +13,7 @@ function canFollowChange({ command, reboot }: ConvertedStep): boolean {
   return (command ?? reboot) !== undefined
 }
 
-/**
- * True if the step neither deletes nor overwrites content.
- * An Ansible handler that becomes such a step can safely run every time, even if no task has notified it.
- */
+/** True if the step neither deletes nor overwrites content, so that it is safe to run on every apply. */
 function isNonDestructiveStep(step: ConvertedStep): boolean {
   const { waitFor, download, permissions, package: packages, file } = step
   if (typeof packages === 'object') return packages.names !== undefined && packages.state !== 'absent'
@@ -46,7 +43,7 @@ export function checkStep(
   if (env !== undefined && !passesEnv) scope.warn("runbook applies 'environment' only to commands")
   const { facts } = scope.fields.store
   const { shell = '', ...command } = typeof step.command === 'object' ? step.command : {}
-  // runbook allows the output of an earlier step in `argv`, but not in `shell`. So rewrite such a script as `sh -c SCRIPT`.
+  // runbook's `shell` key cannot contain the output of an earlier step, but `argv` can. So use `sh -c SCRIPT` in `argv`.
   const checked = facts.usesSavedResult(shell)
     ? { ...step, command: { argv: shellScript(shell), ...command } }
     : step

@@ -24,8 +24,8 @@ export function convertBlock(
     ...inherited,
     ...(task['rescue'] !== undefined && { isRescued: true }),
   })
-  // At planning time, it is unknown whether `rescue` will run. So save the variables here and restore them afterwards, which
-  // hides the variables that `rescue` sets from later tasks.
+  // Later tasks must not see the variables that `rescue` sets, because the plan cannot know whether `rescue` will run.
+  // So save the variables here and restore them afterwards.
   const values = { setByTasks: new Map(store.setByTasks), varsIncludes: [...store.varsIncludes] }
   const { lastStep } = conversion
   const rescue = convertCleanUp('rescue')

@@ -42,7 +42,7 @@ import {
 export interface Conversion extends Pick<TaskContext, 'folders' | 'write'> {
   readonly report: ImportReport
   handlers: Handlers
-  /** For each Ansible `register` variable: the steps that its task became, and the condition under which they run. */
+  /** Maps each Ansible `register` variable to the steps that were generated for its task, and to their condition. */
   readonly registered: Map<string, { readonly steps: readonly string[]; readonly when: string }>
   /**
    * Tasks that must not be converted, because their steps failed playbook validation in an earlier attempt of this import.
@@ -140,8 +140,8 @@ export function convertModuleCall(
   })
   const placement = placeTask(call.module, inherited)
   const { runsOnce, batches } = inherited
-  // If a handler runs on some hosts only, Ansible 2.14 lets the hosts reach the next task at different times. A `run_once` task
-  // may then run more than once.
+  // Ansible 2.14 may run a `run_once` task twice if the hosts reach it at different times.
+  // That can happen after a handler that only some of the hosts have run.
   if (runsOnce && conversion.handlers.mayHaveRun && batches?.some(batch => batch.length > 1))
     scope.warn(
       "despite 'run_once', Ansible 2.14 may run the task on several hosts if only some have run an earlier handler: the step runs once",
@@ -154,10 +154,7 @@ export function convertModuleCall(
   const tags = inherited.tags.length === 0 ? {} : { tags: [...inherited.tags] }
   const place = (steps: readonly CustomStep[], notifies = false): readonly CustomStep[] =>
     applyDelegateToAndRunOnce(steps, placement, inherited, { notifies, registers: register !== undefined })
-  /**
-   * Steps that run a read-only command once and save its output on the host. The list is filled at the end of the conversion,
-   * when it is known which later steps use the output.
-   */
+  /** Steps that save the output of a read-only command on the host. They are added last, once we know which outputs are used. */
   const savingSteps: CustomStep[] = []
   const addStep = (argv: readonly string[]): string => {
     const name = report.takeName(title)
@@ -237,10 +234,7 @@ export function convertModuleCall(
   return steps
 }
 
-/**
- * Adjusts a task's `register` value to what later tasks see in Ansible. The value is undefined on hosts outside the play.
- * With `run_once`, all hosts get the result of the first host.
- */
+/** Returns a task's `register` value as later tasks see it. For example, with `run_once` all hosts get the first host's result. */
 function asSeenByLaterTasks(
   result: CelValue,
   { runsOnce, batches = [], hostsCondition: isHostInPlay, scope }: InheritedContext,

@@ -79,10 +79,10 @@ function runAs(user: string | undefined, argv: readonly string[]): readonly stri
 }
 
 /**
- * Returns the `register` value of a command that runs on every apply. If a later step uses the value, `step` is rewritten to save
- * the command's output on the host.
- * @param converted the same step before `ignore_errors` and `failed_when` were applied
- * @param finish applies those keywords to the rewritten step
+ * Makes a command's output available to later steps, and returns the `register` value that reads it.
+ * If a later step uses that value, `step` is rewritten to save its output on the host.
+ * @param converted the step without the effects of `ignore_errors` and `failed_when`
+ * @param finish applies `ignore_errors` and `failed_when` to the rewritten step
  */
 export function keepCommandOutput(
   task: VariableMap,

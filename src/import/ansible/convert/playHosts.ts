@@ -27,7 +27,7 @@ import { ENCRYPTED_VALUE } from '../yamlValues.ts'
  */
 export interface PlayPart {
   readonly group: Pick<CustomStep, 'hosts' | 'atOnce' | 'mayFail'>
-  /** All hosts of the play, before `order` is applied. This field and `batches` are absent if the play cannot be converted. */
+  /** All hosts of the play, not yet sorted by its `order` keyword. Absent if the play cannot be converted. */
   readonly playHosts?: readonly string[]
   readonly batches?: readonly (readonly string[])[]
 }
@@ -102,8 +102,7 @@ export function buildPlayScope(
     scope.with({ vars: mergeVariables(scope.fields.vars, values) })
   for (const prompt of asList(play['vars_prompt'])) {
     const name = stringifyValue(asMap(prompt)['name'])
-    // In Ansible, the answer to a prompt overrides an existing variable of the same name. To keep the two values apart, the
-    // answer is then stored as `NAME_answer`.
+    // If a variable with the prompt's name already exists, store the answer as `NAME_answer` to keep both values.
     const asked = resolveIgnoringRoleParams(name, scope) === undefined ? name : `${name}_answer`
     const { default: usual, encrypt } = asMap(prompt)
     if (isSecretName(name)) scope = addVariables({ [name]: ENCRYPTED_VALUE })

@@ -48,7 +48,7 @@ export interface PlayImportOptions {
     readonly inventory: Inventory
     readonly isExample?: boolean
     readonly localHost?: string | undefined
-    /** Reads the variable files that apply to the plays of an imported playbook, or by default of the main one. */
+    /** Reads the `group_vars` and `host_vars` that apply to a playbook file. Defaults to the main playbook. */
     readonly readVarsFiles: (playbook?: string) => VarsFiles
   }
   readonly settings?: Settings
@@ -69,8 +69,8 @@ export interface ImportedPlays {
   /** Contents of the converted templates, by output path. */
   readonly templates: ReadonlyMap<string, string>
   /**
-   * Statistics for the import summary. `byPlace` maps each task's source position to true if the task was converted.
-   * Tasks that need no step, such as `debug`, are omitted.
+   * Statistics for the import summary. `byPlace` tells whether each task was converted, keyed by its source position.
+   * Tasks that need no step, such as `debug`, are not counted.
    */
   readonly tasks: { readonly byPlace: ReadonlyMap<string, boolean>; readonly unreadFiles: number }
   /** True if the user has to write steps or addresses before the playbook can be applied. */
@@ -78,7 +78,7 @@ export interface ImportedPlays {
   readonly origins: ImportReport['origins']
   readonly hasLocalHost: boolean
   readonly knowledge: RoleKnowledge
-  /** The inventory on its own, converted to a playbook without steps. `draft` contains the same hosts and variables. */
+  /** The converted inventory, in the form of a playbook without steps. */
   readonly inventory: Playbook
   readonly namedGroups: NamedGroups
   /** True if there are plays, and all run on the machine on which Ansible is started. */
@@ -116,8 +116,8 @@ export function importPlays(text: string, options: PlayImportOptions): ImportedP
     }
   const plays = new PlayConverter(options)
   const steps = plays.convertPlays({ source, path: [] }, { files: options.beside, imports: [] })
-  // The playbook may use a password that it never defines, because the user passes it with `ansible-playbook -e`. As a plain
-  // variable, the password would appear in the plan. So repeat the conversion, and treat such variables as secrets.
+  // A password that is passed with `ansible-playbook -e` is not defined in the playbook, and must not appear in the plan.
+  // If we have found such variables, convert the playbook again and treat them as secrets.
   const unsetSecrets = [...(options.unsetSecrets ?? []), ...plays.listUnsetSecrets()]
   return unsetSecrets.length > (options.unsetSecrets?.length ?? 0)
     ? importPlays(text, { ...options, unsetSecrets })
@@ -165,10 +165,7 @@ class PlayConverter {
     this.#tasks = new TaskConverter(this.#conversion)
   }
 
-  /**
-   * Lists newly found variables that have a name like `db_password` and are used but never defined.
-   * A variable that the playbook guards with `is defined` or a default is omitted.
-   */
+  /** Lists variables such as `db_password` that the user must supply, and that are not treated as secrets yet. */
   listUnsetSecrets(): readonly string[] {
     const { unsetVariables, unsetSecrets } = this.#store
     return [...unsetVariables].flatMap(([name, use]) =>
@@ -284,7 +281,7 @@ class PlayConverter {
     this.#tasks.startPlay()
     handlers.register(childLocation(location, 'handlers'), { ...inherited, when: [] })
     const preTasks = this.#tasks.convertList(childLocation(location, 'pre_tasks'), inherited)
-    // A task in `pre_tasks` may have notified a role's handler. The roles are not converted yet, so register their handlers now.
+    // Register the handlers of roles early, because a task in `pre_tasks` may have notified one of them.
     if (handlers.pending.length > 0)
       for (const { name } of roles) registerRoleHandlers(name, inherited, handlers)
     return [
@@ -313,8 +310,8 @@ class PlayConverter {
       ...place.imports.toReversed(),
       { ...omitUndefined({ remote_user: play['user'] }), ...play },
     ]
-    // The first layer (i === 0) holds the defaults from ansible.cfg. Keywords that a play sets explicitly are listed in
-    // `keywords`, and override the settings of a role's dependencies. Defaults must not do that, so they are left off the list.
+    // The first layer holds the defaults from ansible.cfg. Do not record them as explicitly set keywords,
+    // because they would then override the settings of a role's dependencies.
     const inherit = (outer: InheritedContext, keywords: VariableMap, i: number): InheritedContext => ({
       ...inheritKeywords(keywords, outer),
       ...(i === 0 && { keywords: [] }),
@@ -378,8 +375,7 @@ class PlayConverter {
       )
     if ([...this.#store.inventory.values()].some(values => findOverridingVault(values, '') !== undefined))
       todo('an encrypted file may also set ansible_user or ansible_become: such settings were not imported')
-    // The inventory was imported first, with warnings about secrets and Jinja values that it had to skip.
-    // Importing the tasks has converted those values, so drop these warnings.
+    // Drop outdated warnings. The inventory import skipped some secrets and Jinja values, but they have been converted since.
     const isSettled = (text: string): boolean =>
       /a secret is not copied|more Jinja than|may override it/.test(text)
     const ofInventory = hosts.draft.remarks.filter(

@@ -60,8 +60,8 @@ export function refuseTask(
       ? Object.keys(typeof value === 'string' ? parseKeyValuePairs(value).pairs : asMap(value))
       : [],
   )
-  // The task was not converted, so mark the variables that it sets as unusable for later tasks.
-  // Exception: the variables of a `set_fact` with a condition stay usable, because hosts that skip it keep their old values.
+  // Later tasks cannot use the variables that this unconverted task would have set.
+  // A conditional `set_fact` is an exception, because the hosts that skip it still have the old values.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
     scope.fields.store.setByTasks.set(variable, {
       whyUnusable: `is set by '${name}', which was not converted`,
@@ -76,8 +76,7 @@ export function refuseTask(
 function throwsWithCurrentVars(condition: string, scope: Scope): boolean {
   const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
   const readsUnsetVariable = names.some(name => scope.fields.store.unsetVariables.has(name))
-  // Conditions that need host facts are evaluated against mock operating systems. An error there may just mean that the mock
-  // lacks a fact that the real host has, so such errors are ignored.
+  // Ignore errors that may come from our mock operating systems, which lack some of the facts of a real host.
   const mayOnlyLackHostFact = (error: Sample): boolean => !readsUnsetVariable && dependsOnHostOs(error)
   const evaluationErrors = scope.evaluatePerHost(condition).filter(({ value }) => value === undefined)
   return !evaluationErrors.every(mayOnlyLackHostFact)

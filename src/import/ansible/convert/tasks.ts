@@ -53,8 +53,8 @@ import { convertSetFactOrIncludeVars, buildMissingFileGuardSteps } from './varia
 const INCLUDE = /^(include|(include|import)_(tasks|role))$/
 
 /**
- * Matches tests such as `result is failed` and `result.failed`. A `failed_when` with such a test cannot be moved to a second
- * step, because the first step is then made to always succeed, which would change the outcome of the test.
+ * Matches tests such as `result is failed` and `result.failed`.
+ * We cannot split a task with such a `failed_when` into two steps, because the first step would never count as failed.
  */
 const ASKS_FOR_FAILURE = /(\bis (not )?|[.|] ?|\[\\?['"])(failed|failure|succeeded|success|successful)\b/
 
@@ -63,10 +63,7 @@ export class TaskConverter {
   readonly #doneRoles = new Set<string>()
   /** CEL condition that is true on the hosts for which `meta: end_host` or `meta: end_play` has ended the current play. */
   #hasEnded = 'false'
-  /**
-   * Roles that were not known at the start of the play, such as a role that a dynamically included file imports.
-   * Once such a role is found, all following tasks see its variables.
-   */
+  /** Roles that were discovered in the middle of a play, for example in a dynamic include. Later tasks see their variables. */
   #laterRoles: readonly RoleWithVars[] = []
   readonly #conversion: Conversion
   #depth = 0
@@ -118,7 +115,7 @@ export class TaskConverter {
       return steps
     } catch (error) {
       if (!(error instanceof UnsupportedError || error instanceof StepError)) throw error
-      // The task is not converted, so the user need not supply the variables that only this task uses.
+      // This task will not be converted, so stop asking the user for the variables that it needed.
       for (const [name, use] of store.unsetVariables)
         if (use === 'needed') store.unsetVariables.set(name, needed.get(name) ?? 'optional')
       return this.#refuse({ location, task, title, outerWhen }, error.message, inherited)
@@ -169,8 +166,8 @@ export class TaskConverter {
       return []
     }
     const { pairs, rest } = parseKeyValuePairs(stringifyValue(task['include']))
-    // The legacy `include` accepts variables after the file name, as in `include: a.yml port=80`. `set_fact` overrides these
-    // variables, whereas it does not override the include's `vars`.
+    // The legacy `include` accepts variables after the file name, as in `include: a.yml port=80`.
+    // Treat them as task variables, because Ansible lets `set_fact` override them.
     if (rest !== '' && Object.keys(pairs).length > 0 && !Object.keys(pairs).some(isKeyword)) {
       const withPairs = { ...inherited, scope: withTaskVariables({ vars: pairs }, inherited.scope) }
       return this.#convertInclude(locatedTask, { ...call, args: { _raw_params: rest } }, withPairs)
@@ -261,8 +258,7 @@ export class TaskConverter {
     const entered = this.#enter(asMap(apply), { ...around, isAlways }, false)
     const inherited = { ...entered, scope: withIncludeParameters({ module, args }, task, entered.scope) }
     if (isDynamic && outer.batches !== undefined && !outer.runsOnce && task['run_once'] === undefined) {
-      // A `run_once` task inside a dynamic include runs on the first host that enters the include. So remove the hosts that skip
-      // the include from the batches.
+      // A `run_once` task must run on a host that enters this include, so remove the other hosts from the `serial` batches.
       const included = taskScope.assuming(buildGuard()).fields.situations.map(({ host }) => host.view.name)
       const batches = outer.batches.map(batch => batch.filter(host => included.includes(host)))
       inherited.batches = batches.filter(batch => batch.length > 0)
@@ -323,7 +319,7 @@ export class TaskConverter {
     const known = [...(scope.fields.play?.roles ?? []), ...this.#laterRoles.map(({ name }) => name)]
     const added = roles.filter(({ name }) => !known.includes(name))
     if (added.length === 0) return
-    // As soon as one host meets the include's condition, Ansible loads the imported roles for all hosts.
+    // Ansible loads the imported roles for all hosts, even if just one host runs the include.
     const condition = allOf(when.map(translate => translate(scope)))
     const isIncluded = scope.evaluatePerHost(condition).map(({ value }) => value)
     if (isIncluded.every(value => value === false)) return

@@ -42,7 +42,7 @@ export function convertSetFactOrIncludeVars(
 
 const avoidWordReservedForLoops = (title: string): string => title.replaceAll(/\bitem\b/g, 'entry')
 
-/** An include such as `setup-{{ os }}.yml` may have no file for some hosts. Returns a step that fails there, as Ansible does. */
+/** Builds a step that fails on hosts for which an include such as `setup-{{ os }}.yml` finds no file. Ansible fails there too. */
 export function buildMissingFileGuardSteps(
   title: string,
   includeCondition: string,

@@ -19,7 +19,7 @@ export function areEqual(values: readonly unknown[]): boolean {
   return new Set(values.map(value => canonicalJson(value ?? null))).size <= 1
 }
 
-/** Returns a copy in which each list of steps, at any depth, is replaced. Inner lists come first. */
+/** Applies `replace` to a list of steps and to all nested lists, innermost first. Returns a copy. */
 export function mapStepLists(
   steps: readonly CustomStep[],
   replace: (steps: readonly CustomStep[]) => readonly CustomStep[],

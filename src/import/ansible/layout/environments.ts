@@ -1,7 +1,7 @@
 /**
- * The result of converting a playbook depends on the inventory, so a playbook is converted once per inventory.
- * This file compares the results. If they differ only in variable values and in the hosts of steps, the differences move into the
- * inventory files, and a single playbook serves all inventories.
+ * Lets one generated playbook serve several inventories.
+ * The playbook is first converted once per inventory. If the results differ only in variable values and host lists, these
+ * differences move into the inventory files.
  */
 import type { Json } from '../../../plan/step.ts'
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
@@ -29,7 +29,7 @@ function addVariable(
 ): string {
   for (let i = 1; ; i++) {
     const name = i === 1 ? wanted : `${wanted}_${i}`
-    // Never reuse a value that refers to other variables or facts, since those names may mean something else in another playbook.
+    // Share a variable between playbooks only if it refers to nothing else, because names can differ in meaning between playbooks.
     const isShared = areEqual([additions.get(name), values]) && listReferences(values).length === 0
     if (additions.has(name) && !isShared) continue
     additions.set(name, values)
@@ -41,8 +41,8 @@ const listDefinitions = (conversions: readonly Converted[], name: string): reado
   conversions.map(({ vars }) => vars[name]).filter(value => value !== undefined)
 
 /**
- * Moves each variable whose definition differs between inventories out of the playbook and into the inventory files.
- * A variable stays in the playbook if it refers to facts, or if it is the default for a variable that an inventory sets.
+ * Moves the variables that differ between inventories from the playbook into the inventory files.
+ * Two kinds stay in the playbook: variables that refer to facts, and defaults for inventory variables.
  */
 export function moveDifferingVariables(
   conversions: readonly ConvertedForInventory[],

@@ -44,10 +44,7 @@ export interface Layout {
   readonly templates: ReadonlyMap<string, string>
 }
 
-/**
- * Name of a variable that holds the name of the inventory in use. A playbook that was converted for one specific inventory checks
- * the variable, and refuses to run with any other inventory.
- */
+/** The variable that identifies an inventory. A playbook that works with just one inventory checks it before running. */
 const INVENTORY_NAME = 'imported_inventory'
 
 /**
@@ -186,12 +183,9 @@ function toSections({ vars, facts, steps }: Omit<Converted, 'templates'>): objec
 
 type Part = ReturnType<typeof separateInventory>
 
-/**
- * Splits a conversion into its playbook and its inventory. In both, secrets are rewritten to come from SOPS files instead of
- * environment variables.
- */
+/** Separates a converted playbook from its inventory. Also rewrites their secrets to come from SOPS files. */
 function separateInventory({ plays, inventory, sopsFiles }: PlaybookConversion, index: number) {
-  // Hosts stay in the playbook file if they are made up, or if the plays run on localhost, which belongs to no inventory.
+  // Example hosts and localhost belong to no inventory file, so they stay in the playbook file.
   const hasOwnHosts = inventory === undefined || plays.hasLocalHost
   const sections = [
     plays.inventory,
@@ -200,9 +194,8 @@ function separateInventory({ plays, inventory, sopsFiles }: PlaybookConversion, 
   ]
   const listed = new Set(sections.flatMap(({ varsFiles = [] }) => varsFiles))
   const plainNames = new Set(sections.flatMap(({ vars = {} }) => Object.keys(vars)))
-  // In Ansible, a vault file that a play loads overrides the inventory and earlier vault files, for that play only. runbook's
-  // `varsFiles` cannot do that. So if the file's SOPS replacement shares a variable name with the inventory or another vault, the
-  // secrets of that file are read from environment variables instead.
+  // Secrets come from environment variables if their SOPS file shares a variable name with the inventory or another vault.
+  // Ansible would let the vault win for just one play, and runbook's `varsFiles` cannot express that.
   const hasRival = (file: SopsFile): boolean =>
     file.names.some(
       name => plainNames.has(name) || sopsFiles.some(one => one !== file && one.names.includes(name)),

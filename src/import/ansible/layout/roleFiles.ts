@@ -32,10 +32,7 @@ export interface StepsDocument extends Omit<Converted, 'templates'> {
  */
 export class SharedFiles {
   readonly templates = new Map<string, string>()
-  /**
-   * The generated role files, keyed by path. Several playbooks may share a file, so `source` identifies the playbook conversion
-   * whose step names appear in the file's `formerNames`.
-   */
+  /** The generated role files, keyed by path. Several playbooks may share a file. `source` tells which of them added it first. */
   readonly stepFiles = new Map<string, StepsDocument & { readonly source: number }>()
   source = 0
 
@@ -46,8 +43,8 @@ export class SharedFiles {
   }
 
   /**
-   * Adds the file of a role and returns its path. An existing file with the same steps and facts is reused.
-   * Two uses of a role may need different defaults, so a variable that is null or missing in one file does not prevent the reuse.
+   * Adds a role's file and returns its path. An equivalent existing file is reused.
+   * Files count as equivalent even if one has extra defaults, because two uses of a role may need different defaults.
    */
   addStepFile(role: string, file: StepsDocument): string {
     const fits = (other: StepsDocument | undefined): boolean =>
@@ -97,9 +94,9 @@ export function extractRoles(
   const allFiles = listAllSteps(parts.steps).filter(isFile)
   const nesting = allFiles.filter(group => listAllSteps(group.steps ?? []).some(isFile))
   const nestedNames = new Set(listAllSteps(nesting).map(({ name }) => name))
-  /** The variables that the role files do not define themselves, and inherit from the playbook. */
+  /** The variables that role files inherit from the playbook. */
   const inherited = new Set<string>()
-  /** For each step that calls a role file with `uses`: a map from the old to the new names of the steps in that file. */
+  /** Maps old step names to new step names, separately for each step that calls a role file. */
   const namesInFile = new Map<string, ReadonlyMap<string, string>>()
 
   /** Prepares steps for the file that they are written to: renames steps and variables, and makes paths relative to that file. */
@@ -178,8 +175,8 @@ export function extractRoles(
       }
       const value = converted.vars[key] ?? null
       const { base = key, kind } = origins.get(key) ?? {}
-      // Try to give a numbered variable such as `port_2` its original name `port` again. Do not rename in nested roles: the inner
-      // role's file would inherit `port` from the outer file, where the name now means a different variable.
+      // Try to rename a numbered variable such as `port_2` back to `port`.
+      // That is unsafe in nested roles, because the inner role would inherit a different `port` from the outer role.
       const mayHaveBaseName =
         !nestedNames.has(name) && !vars.has(base) && (base === key || !needed.has(`vars.${base}`))
       const isPassed = kind === 'parameter' && isLocal(reference) && !hasExpression(value) && value !== null
@@ -246,8 +243,7 @@ function shortenNames(steps: readonly CustomStep[], isStepFile: boolean): Readon
 }
 
 /**
- * Removes the tags that all steps of a role share, and returns them so that they can be set once on the step that calls the role.
- * Such tags usually came from the role's call in Ansible.
+ * Removes the tags that all steps of a role share, and returns them. The caller sets them once, on the step that calls the role.
  */
 function liftCommonTags(steps: readonly CustomStep[]): { steps: readonly CustomStep[]; tags?: string[] } {
   const listTags = ({ tags = [] }: CustomStep): readonly string[] => [tags].flat()

@@ -12,10 +12,9 @@ export interface RoleParts {
 }
 
 /**
- * Determines which parts of each Ansible role can move into a file of their own.
- * A step in such a file cannot be triggered by a step outside the file. That happens when a role flushes a handler that was
- * notified elsewhere. Such a handler stays in the calling playbook, and splits the role into two files.
- * A role that is included in a loop gets no file, because its steps read the loop's item.
+ * Determines which steps of each Ansible role can move into a separate file. There are two limits:
+ * - A handler that is triggered from outside the role must stay in the playbook. It splits the role into two files.
+ * - A role that is included in a loop gets no file, because its steps read the loop's item.
  */
 export function divideRoles(steps: readonly CustomStep[], roles: ReadonlyMap<string, string>): RoleParts {
   const looped = listAllSteps(steps).filter(({ forEach }) => forEach !== undefined)
@@ -55,8 +54,8 @@ export function divideRoles(steps: readonly CustomStep[], roles: ReadonlyMap<str
 const RESULT_FOLDER = /\/var\/lib\/runbook\/results\/[^/]+\/(\w+)-\d+/g
 
 /**
- * Steps save command output in folders that are named after the playbook. For the steps of a role, this names the folders after
- * the role instead, so that the role's file is identical for every playbook that uses it.
+ * Renames the folders in which a role's steps save their output, so that they are named after the role and not the playbook.
+ * The role's file can then be shared between playbooks.
  */
 export function nameResultsAfterRoles(converted: Converted, roles: ReadonlyMap<string, string>): Converted {
   const [folders, counts] = [new Map<string, string>(), new Map<string, number>()]
@@ -73,8 +72,8 @@ export function nameResultsAfterRoles(converted: Converted, roles: ReadonlyMap<s
 }
 
 /**
- * Lists the variables and facts that `values` refers to, directly or through the definitions of other variables and facts.
- * @param isFollowed selects the references whose definitions are searched too
+ * Lists the variables and facts that `values` depends on, directly or indirectly.
+ * @param isFollowed return false to ignore the dependencies of a variable or fact
  */
 export function listNeeded(
   values: unknown,
@@ -90,8 +89,8 @@ export function listNeeded(
 }
 
 /**
- * Collects everything in which the steps can refer to a variable: their settings and the contents of their templates.
- * Skips the groups for which `isFile` returns true, since these move to files of their own.
+ * Collects the settings and templates of steps, so that they can be searched for variables.
+ * @param isFile selects the groups to skip, because they move to separate files
  */
 export function listOwnTexts(
   steps: readonly CustomStep[],
@@ -107,9 +106,9 @@ export function listOwnTexts(
 }
 
 /**
- * Lists the variables that stay in the playbook instead of moving into a role's file, so that each has a single definition. These
- * are the play variables, and the variables that are read by several roles, by a handler or by the inventory.
- * Ansible's built-in variables, such as `ansible_os_family`, are repeated in each file instead, because nobody edits them.
+ * Lists the variables that must stay in the playbook, because moving them into role files would duplicate them.
+ * Examples are play variables and variables that several roles read.
+ * Built-in variables such as `ansible_os_family` may be duplicated, because nobody edits them.
  */
 export function listSharedVariables(
   converted: Converted,

@@ -63,8 +63,8 @@ const convertUser: ModuleConverter = (args, task) => {
   const added = appends && groups !== undefined && groups.length > 0 ? { groups: [...groups] } : {}
   const setGroups = checkedScript(task, SET_GROUPS_SCRIPT, HAS_GROUPS_SCRIPT, [name, ...(groups ?? [])])
   return [
-    // runbook's `user` step creates a home folder for normal accounts and none for system accounts.
-    // If the Ansible task asks for the opposite, create the account with useradd first.
+    // runbook's `user` step creates a home folder for normal accounts only.
+    // A system account with a home folder, or a normal account without one, must be created with useradd first.
     ...(system === hasHome ? [addUser(name, account, system, task)] : []),
     { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
     ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups }]),
@@ -131,8 +131,8 @@ const convertGroup: ModuleConverter = args => {
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
 /**
- * runbook's `user` step always manages ~/.ssh/authorized_keys. For an `authorized_key` task with a `path`, this creates an extra
- * step that stops the run if the path is any other file.
+ * Builds a step that checks that the `path` of an `authorized_key` task is the user's ~/.ssh/authorized_keys.
+ * runbook's `user` step cannot manage any other file.
  */
 function createStepAssertingKeysAreInHome(user: string, keysPath: string, task: TaskContext): ConvertedStep {
   if (!task.scope.listTextsOf(keysPath).every(text => text.endsWith('/.ssh/authorized_keys')))

@@ -30,8 +30,8 @@ export function readAbsolutePathArgument(
     throw new UnsupportedError(
       'a plan must show this path, but it is a secret or may come from an encrypted file',
     )
-  // Allow an empty path if the task has a condition, because a task that is switched off often has its path set to ''.
-  // If the step does run with an empty path, runbook rejects it then.
+  // A conditional task may have an empty path, which is common when the task is switched off.
+  // runbook still rejects the empty path if the step does run.
   const possiblePaths = task.scope
     .listTextsOf(path)
     .filter(value => value !== '' || task.scope.fields.isUnconditional)

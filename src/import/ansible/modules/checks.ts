@@ -30,8 +30,7 @@ const convertAssert: ModuleConverter = (args, { scope }) => {
 
 const convertFail: ModuleConverter = (args, { cleansUp }) => {
   const message = readFailureMessageAsCel(args, 'the playbook fails here on purpose')
-  // A `fail` task normally makes planning fail. But a `rescue` or `always` section may never run, so there the task becomes a
-  // command that fails during the run.
+  // A `fail` task normally fails during planning. In `rescue` or `always`, it must not fail until the run gets there.
   return cleansUp
     ? { command: { argv: ['false', `\${{ ${message} }}`] } }
     : createStepRefusingPlanIf('true', message)

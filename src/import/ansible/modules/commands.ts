@@ -49,8 +49,8 @@ const createCommandConverter =
       user: task.user,
     })
     const argv = [...(folder === undefined ? [] : ['env', `--chdir=${folder}`]), ...words]
-    // An Ansible handler must run only when notified. But a runbook step with `creates` also runs whenever that path is missing.
-    // So for handlers, a wrapper script tests the `creates` and `removes` paths instead.
+    // A handler must run only when notified, but runbook's `creates` key would also run it whenever the path is missing.
+    // So test the `creates` and `removes` paths in a wrapper script.
     if (task.isHandler && (createsPath ?? removesPath) !== undefined) {
       const check = `[ ! -e "$1" ] && { [ -z "$2" ] || [ -e "$2" ]; } || exit 0; shift 2; exec "$@"`
       return {
@@ -72,9 +72,9 @@ const createCommandConverter =
   }
 
 /**
- * Returns the arguments for `sh -c`. If the output of an earlier step were pasted into the script, the shell would run it as
- * code. So where the output is a whole word of the script, it is passed as a positional parameter such as "$1" instead.
- * runbook rejects the output in any other position.
+ * Returns the arguments for `sh -c`. The output of an earlier step is passed as a parameter such as "$1", so that the shell
+ * cannot run it as code.
+ * This works only where the output is a whole word of the script.
  */
 function withResultsAsArguments(script: string, { scope }: TaskContext): readonly string[] {
   const results: string[] = []
@@ -91,8 +91,8 @@ function withResultsAsArguments(script: string, { scope }: TaskContext): readonl
 }
 
 /**
- * True if the script can be written with runbook's `shell` key without changing its behaviour. With that key, runbook stops the
- * script at the first error and shell-quotes the values of facts. Ansible does neither, so other scripts use `argv: [sh, -c, …]`.
+ * True if the script can safely use runbook's `shell` key.
+ * Unlike Ansible, that key stops a script at its first error, and shell-quotes the values of facts.
  */
 function meansTheSameUnderShell(script: string, { scope }: TaskContext): boolean {
   const withoutExpressions = script.replaceAll(/\$\{\{.*?\}\}/g, '')
@@ -101,7 +101,7 @@ function meansTheSameUnderShell(script: string, { scope }: TaskContext): boolean
   )
 }
 
-/** Ansible adds no line end to an empty input. */
+/** Ansible appends a newline to a command's stdin, unless stdin is empty. */
 function appendNewlineUnlessEmpty(stdin: string, { scope }: TaskContext): string {
   const isEmptyOnSomeHost = scope.listTextsOf(stdin).includes('')
   if (!isEmptyOnSomeHost) return `${stdin}\n`
@@ -109,10 +109,7 @@ function appendNewlineUnlessEmpty(stdin: string, { scope }: TaskContext): string
   return `\${{ ${cel} == "" ? "" : ${cel} + "\\n" }}`
 }
 
-/**
- * Makes the path of `creates` or `removes` absolute. Ansible resolves a relative path against the `chdir` folder.
- * If the path starts with a variable, the variable's values in the inventory determine whether the path is relative.
- */
+/** Makes the path of `creates` or `removes` absolute. Ansible resolves a relative path against the `chdir` folder. */
 export function resolveCreatesOrRemovesPath(
   path: string,
   folder: string | undefined,
@@ -155,8 +152,8 @@ const LITERAL_TEXT = new RegExp(
 /** Splits an Ansible command line into arguments. A variable whose value has spaces becomes several arguments, as in Ansible. */
 function splitCommandLine(written: string, { scope }: TaskContext): readonly string[] {
   if (redactLiteralSecrets(written) !== written) throw new UnsupportedError(SECRET_NOT_COPIED)
-  // Unwrap the text that is escaped from Jinja, because its quotes and spaces affect how the line is split. Its braces are
-  // temporarily replaced by a control character, so that they are not mistaken for Jinja expressions.
+  // Unwrap text such as `{% raw %}…{% endraw %}` before splitting the line, because its quotes and spaces matter.
+  // Hide its braces for now, so that they are not mistaken for Jinja.
   const line = written.replaceAll(LITERAL_TEXT, (_, ...texts: readonly (string | undefined)[]) =>
     texts.slice(0, 4).join('').replaceAll('{', '\u0003'),
   )
@@ -203,7 +200,7 @@ function splitCommandLine(written: string, { scope }: TaskContext): readonly str
   })
 }
 
-/** Runs a script that is passed on standard input. Its arguments follow as shell words, since Ansible gives them to a shell too. */
+/** Saves stdin to a temporary file and runs it as a script. The script's arguments are appended unquoted, as in Ansible. */
 const RUN_SCRIPT =
   'script=$(mktemp) && trap \'rm -f "$script"\' EXIT && cat >"$script" && chmod 700 "$script" && "$script"'
 

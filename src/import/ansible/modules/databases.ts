@@ -17,7 +17,7 @@ type Environment = { readonly [name: string]: string }
 
 /**
  * Turns Ansible module arguments into environment variables.
- * The map's keys are variable names. Each value is the name of a module argument, followed by its aliases, separated by spaces.
+ * @param argumentNamesByVariable maps each variable to a space-separated list of the argument's name and its aliases
  */
 function readArgumentsAsEnv(args: ModuleArgs, argumentNamesByVariable: Environment): Environment {
   const entries = Object.entries(argumentNamesByVariable).map(([name, keys]) => {

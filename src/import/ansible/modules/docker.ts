@@ -16,7 +16,7 @@ import {
 import { UnsupportedError } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
 
-/** Converts arguments to the options of Docker's client that have the same names. */
+/** Converts module arguments to `docker` options of the same name: `foo_bar` becomes `--foo-bar`. */
 function readOptions(args: ModuleArgs, texts: readonly string[], flags: readonly string[] = []): string[] {
   const toOption = (key: string): string => `--${key.replaceAll('_', '-')}`
   return [
@@ -136,7 +136,10 @@ function buildExpressionRepeatingOption(option: string, valueOrList: string): st
   return `\${{ ${oneOptionPerValue} }}`
 }
 
-/** Shell script for the container $1 and the image $2. As in Ansible, a container of another image is replaced, and its volumes stay. */
+/**
+ * Shell script that starts the container $1 from the image $2.
+ * As in Ansible, an existing container with a different image is replaced, and its volumes are kept.
+ */
 const START_CONTAINER = `set -e; name=$1 image=$2; shift 2
 docker image inspect "$image" >/dev/null 2>&1 || docker pull "$image"
 old=$(docker container inspect --format '{{.Image}}' "$name" 2>/dev/null) || old=

@@ -23,7 +23,7 @@ export function applySymbolicMode(symbolic: string, initialMode: number, isSearc
   const combineBits = (letters: string, bits: typeof CLASS_BITS): number =>
     Array.from(letters).reduce((sum, letter) => sum | (bits[letter] ?? 0), 0)
   return symbolic.split(',').reduce((mode, clause) => {
-    // Treat '+x' as 'a+x'. The two differ only if the umask masks execute bits, which the usual umask does not.
+    // Treat '+x' as 'a+x'. They are equivalent with the usual umask.
     const [, classes = '', operator, letters = ''] =
       /^([ugo]+|a)([-+=])([rwxXst]*)$/.exec(clause.replace(/^\+x$/, 'a+x')) ?? []
     if (operator === undefined) throw new UnsupportedError(`the mode '${symbolic}'`)

@@ -103,8 +103,7 @@ function convertDirectory(
     )
   if (isRecursive)
     task.scope.warn('symlinks below the folder are skipped; Ansible changes them and their targets')
-  // A relative mode such as 'g+w' must keep the folder's other permission bits.
-  // A `file` step would reset those bits on every run, so create the folder with mkdir instead.
+  // For a relative mode such as 'g+w', use mkdir. A `file` step would reset the folder's other permission bits on every run.
   const create = isRelative
     ? checkedCommandAsUser(task, ['mkdir', '-p', '--', path], ['test', '-d', path])
     : { file: { path, state: 'directory' as const, ...attributes } }
