@@ -89,8 +89,8 @@ export function findStepOrGroupCalled(name: string, { spec, groups }: StepEntry)
 }
 
 /**
- * True if `name`, written in the step `referrer`, refers to the step `candidate` or to a group that contains it. A step can refer
- * to steps in its own file by their plain names, and to steps in included files by names such as 'app: Restart'.
+ * True if `name` refers to the step `candidate` or to a group around it. The name is resolved from the step `referrer`.
+ * Steps in the same file have plain names, and steps in included files have names such as 'app: Restart'.
  */
 export function isNamedWithinScopeOf(
   candidate: StepEntry,
@@ -122,10 +122,7 @@ export function listActions({ actions, whole = [] }: StepSpec) {
   return [...actions, ...whole]
 }
 
-/**
- * The `facts:` of an included file are stored under a name prefix. Given that prefix, returns the `uses` step that includes the
- * file.
- */
+/** Returns the `uses` step whose included file stores its facts under the given name prefix. */
 export function findFileOfFact(
   specs: readonly StepSpec[],
   prefix: string | undefined,

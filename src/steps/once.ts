@@ -5,8 +5,8 @@ import type { Topology } from '../playbook/topology.ts'
 import { listStepEntries } from './entries.ts'
 
 /**
- * Assigns each step or group marked `once` to the first of its hosts that takes part in this run. Output that such a step saves
- * with `register` is then read from that host.
+ * Chooses the host for each step or group marked `once`: the first of its hosts that takes part in this run.
+ * The step's `register` output is then read from that host.
  */
 export function moveSingleSteps(topology: Topology, takesPart: (host: HostName) => boolean): Topology {
   const { steps = [], facts } = topology

@@ -11,7 +11,7 @@ import {
 
 type Selection = Pick<SelectedScope, 'steps' | 'startAt' | 'tags' | 'skippedTags'>
 
-/** Tags that mean something on the command line without being in the playbook. */
+/** Built-in tags that can be used on the command line, even if no step has them. */
 export const SPECIAL_TAGS: readonly string[] = ['all', 'tagged', 'untagged', 'always', 'never']
 
 export function listTags({ spec, groups }: StepEntry): readonly string[] {

@@ -8,10 +8,7 @@ import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
 
 const FAIL_SCRIPT_NAME = 'runbook-step-assert'
 
-/**
- * The `assert` step. Its condition serves as the check for whether the step is already done. So the step's command runs only when
- * the condition is false, and all it does is fail with the message.
- */
+/** The `assert` step. If the condition is true, the step counts as already done. If it is false, the step runs and fails. */
 export const assertKind: StepKind<AssertSpec> = {
   title: 'Check a condition',
   does: 'Fails with a message unless a condition is true. The next step starts only after the check has passed on all hosts.',

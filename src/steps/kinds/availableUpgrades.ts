@@ -20,7 +20,7 @@ export type AvailableUpgrades = {
   readonly packages: readonly AvailableUpgrade[]
   /** Packages with a security fix that the package manager does not offer: they are held, pinned, or in conflict. */
   readonly withheld?: readonly string[]
-  /** Sources that could not be read, and that the package manager went on without. */
+  /** Package repositories that the package manager skipped because it could not read them. */
   readonly skipped?: readonly string[]
   /** True if the list may be incomplete, because zypper shows further security fixes only after it has upgraded itself. */
   readonly partial?: true

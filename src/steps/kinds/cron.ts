@@ -84,10 +84,7 @@ function escapePercent(command: string): string {
   return command.replaceAll(/\\.|%/g, match => (match === '%' ? String.raw`\%` : match))
 }
 
-/**
- * Matches a cron command that could keep going after one of its parts fails, such as `a; b`. Only these commands are rewritten to
- * stop at the first error. For other commands just the exit code would change, and cron ignores the exit code.
- */
+/** Matches a cron command that could continue after an error, such as `a; b`. Only these commands need to be rewritten. */
 export const MAY_GO_ON_AFTER_ERROR = /;|(?<!\|)\|(?!\|).*(?:&&|\|\|)/
 
 function withStopIfNeeded(command: string, read: HostContext['read'], keyPath: KeyPath): string {

@@ -14,10 +14,7 @@ export type UnitEffect = 'start' | 'reload' | 'restart' | 'try-restart' | 'stop'
 export interface Disruption {
   readonly on: { readonly unit: string } | { readonly package: string } | 'host'
   readonly effect: UnitEffect
-  /**
-   * A check that passes if this package is already in the wanted state. The step then does not touch the package, so this
-   * interruption does not happen.
-   */
+  /** A check that passes if the package needs no change, and so causes no interruption. */
   readonly unless?: Check
 }
 
@@ -42,7 +39,7 @@ const SYSTEMCTL_EFFECTS: ReadonlyMap<string, UnitEffect> = new Map([
   ['mask --now', 'disable'],
 ])
 
-/** Matches the words that may stand before a program's name: keywords, variables, and wrappers with their options. */
+/** Matches the words that may precede a program's name, such as `if`, `sudo`, an option or `NAME=VALUE`. */
 const LEADING_WORD =
   /^(?:if|then|elif|else|do|while|until|!|\{|sudo|exec|env|nohup|nice|timeout|-.*|\w+=.*|\d+[smh]?)$/
 const HERE_DOCUMENT = /<<-?\s*["']?(\w+)["']?(.*)\n[^]*?\n\s*\1$/gm
@@ -99,8 +96,8 @@ function listDisruptionsOfProgram(path: string, args: readonly string[]): readon
 }
 
 /**
- * Lists the packages that a package manager command installs, upgrades or removes. The caller treats even a removal as a mere
- * restart of the package's services, because the plan does not know whether the package is installed.
+ * Lists the packages that a package manager command installs, upgrades or removes.
+ * A removal counts as a restart of the package's services, because the plan does not know whether the package is installed.
  */
 function listChangedPackages(
   program: string,

@@ -24,7 +24,7 @@ const FETCH_SCRIPT_NAME = 'runbook-step-download'
 
 export const FETCH_SCRIPT = embedScript('steps/kinds/download.sh')
 
-/** Returns the operation that downloads a URL to `tempPath`, and moves the file to `path` unless that is empty. */
+/** Returns the operation that downloads a URL to `tempPath`. If `path` is given, the file is then moved there. */
 export function buildFetchOp(url: string, tempPath: string, sha256: string, mode = '', path = ''): Op {
   return scriptOp(FETCH_SCRIPT, FETCH_SCRIPT_NAME, [url, tempPath, sha256, mode, path], 3_600)
 }

@@ -1,6 +1,6 @@
 /**
- * If a download has no checksum, only its URL can tell whether the file on the host is the right one. So each host records a hash
- * of the URL from which it downloaded each file.
+ * Records on the host which URL each file was downloaded from, as a hash.
+ * For a download without a checksum, this is the only way to tell whether the file is up to date.
  */
 import { comparisonShellCheck } from './shellChecks.ts'
 import { exit } from '../../os/exit.ts'

@@ -1,4 +1,4 @@
-/** For `line`, `block` and `replace` steps, the host edits a copy of the file, validates it and moves it into place. */
+/** Edits a file for the `line`, `block` and `replace` steps. The host edits a copy, validates it, and moves it into place. */
 import { exit } from '../../os/exit.ts'
 import {
   scriptCommand,
@@ -28,9 +28,8 @@ import { buildRollbackFromUndoRecord, nameUndoRecordOfStep } from './undoRecord.
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 
 /**
- * The arguments of a file edit. If they include the key `with`, the edit is a search and replace. Otherwise it changes whole
- * lines. If a line contains a secret or a value known only at run time, the real line is in `value`, and `text` is just for
- * display.
+ * The arguments of a file edit. The key `with` marks a search and replace, as opposed to a line edit.
+ * A line with a secret or a run-time value is passed in `value`, and `text` is then only for display.
  */
 export type Edit = { readonly [name: string]: Json }
 
@@ -105,7 +104,7 @@ export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, 
   })
   const validateArgv =
     spec.validate && buildValidateArgv(spec.validate, tempPathFor(path), context, [...keyPath, 'validate'])
-  // A step that removes lines does not create a missing file, so let the permissions check pass if the file is missing.
+  // A step that removes lines has nothing to do if the file is missing, so the permissions check must pass too.
   const permissionsArgs = { path, ...(edit['state'] === 'absent' && { ifMissing: permissions }) }
   return {
     goal: [

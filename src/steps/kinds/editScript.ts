@@ -18,8 +18,8 @@ export const EDIT_OPTIONS = [
 
 export const EDIT_LINES_SCRIPT = embedScript('steps/kinds/editLines.sh')
 /**
- * A variant of the line editing script, for a line with a secret or a value known only at run time. It reads the line from an
- * environment variable instead of its tenth argument, because other users on the host can see a process's arguments.
+ * A variant of the line editing script for secrets and run-time values.
+ * It takes the line from an environment variable, because other users on the host can see a process's arguments.
  */
 export const EDIT_DEFERRED_LINE_SCRIPT = `text=$(printf %s "\${runbook_line:-}") n=0
 if [ -z "$text" ] || [ "$(printf %s "$text" | wc -l)" != 0 ]; then

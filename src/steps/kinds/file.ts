@@ -50,8 +50,8 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
     // Append a slash so that `stat` follows a symlink to the folder. Docker's data folder is often such a symlink.
     const pathFollowingSymlink = `${path}/`
     const expected = { kind: 'directory', ...expectedAttributes(target) }
-    // If the step specifies no mode, use `mkdir`, which does not change an existing folder. Otherwise use `install`. Pad the mode
-    // to five digits, or else `install` would keep a setgid bit inherited from the parent folder.
+    // `install` also changes the mode of an existing folder, so use it only if the step specifies a mode.
+    // The leading zero makes `install` clear a setgid bit that the folder inherits from its parent.
     const argv = oldMode ? ['mkdir', '-p', '-m', mode, path] : ['install', '-d', '-m', `0${mode}`, path]
     return {
       goal: [{ fact: pathFact.name, host, args: { path: pathFollowingSymlink }, is: expected }],
@@ -123,7 +123,7 @@ function resolveSourceFile(
   const sourcePath = [...keyPath, 'source']
   const name = read.text(sourceOf.name, sourcePath)
   const source = sourceOf.files.find(({ file }) => posix.normalize(file) === posix.normalize(name))
-  // The host was not queried, so it is not known which source file applies. Show the file's name in place of its content.
+  // We cannot choose the source file without querying the host, so show the file name as a stand-in for its content.
   if (source === undefined && 'unseen' in read) return { ...spec, content: name }
   if (source === undefined)
     throw invalidKeys(

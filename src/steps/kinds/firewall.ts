@@ -20,8 +20,8 @@ export type FirewallState = {
   /** True if the step's rule exists in the running firewall, in the saved configuration, or in both. */
   readonly rule: boolean
   /**
-   * True if the rule is live and saved, or another rule for the same port, such as a rate limit, opens it. Also true if the host
-   * has no firewall and the step does not require a specific one.
+   * True if the port is open now and after a reboot. A rate limit rule counts as open.
+   * A host without a firewall counts as open too, unless the step requires a specific firewall.
    */
   readonly open: boolean
 }

@@ -53,7 +53,7 @@ function draftGroupStep(spec: GroupSpec, context: HostContext, keyPath: KeyPath)
   }
   const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...keyPath, 'gid'])
   const options = [...(spec.system ? ['--system'] : []), ...(gid === undefined ? [] : ['--gid', String(gid)])]
-  // Offer no rollback if a gid is given, because the group may have existed before with another id.
+  // Offer no rollback if a gid is given, because the step may then change the id of an existing group.
   const undoRecord = gid === undefined ? nameUndoRecordOfStep(context, `group ${name}`, null) : ''
   const words = [name, gid === undefined ? '' : String(gid), undoRecord, ...options]
   return {

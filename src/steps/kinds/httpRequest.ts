@@ -1,4 +1,4 @@
-/** Evaluates the keys of an `http` step to a request. Secrets and the values of the run stay references. */
+/** Builds the request of an `http` step. Secrets and run-time values remain placeholders. */
 import { type HttpRequest, isHttpUrl, URL_RULE } from '../../plan/httpRequest.ts'
 import { showValue } from '../../plan/show.ts'
 import type { Value } from '../../plan/step.ts'
@@ -93,10 +93,7 @@ function readBody({ json, body, method }: HttpSpec, read: ValueReader, keyPath: 
   return parts.every(part => typeof part === 'string') ? parts.join('') : { join: mergeTexts(parts) }
 }
 
-/**
- * Serializes data as JSON, in pieces. If `read` is given, `${{ … }}` expressions in strings are evaluated. Their results are
- * treated as plain data, so they are not evaluated a second time.
- */
+/** Serializes data as a list of JSON fragments. If `read` is given, each `${{ … }}` is evaluated, but not recursively. */
 function listJsonParts(data: Data, path: KeyPath, read?: ValueReader): readonly Value[] {
   if (typeof data === 'string' && read) {
     if (isSingleExpression(data, path)) return listJsonParts(read.plain(data, path), path)

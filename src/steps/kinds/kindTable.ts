@@ -78,15 +78,14 @@ export function draftStep(spec: ActionSpec, context: HostContext, keyPath: KeyPa
   const draft = kind.draft(spec, context, keyPath)
   const touches = kind.touches(draft)
   if (deletesData(spec)) requireStartTimeToTheSecond(draft, keyPath)
-  // Steps that write a systemd unit file get a `daemon-reload` appended. Command steps are exempt: their `creates` key may name a
-  // unit file, but that does not prove that the command writes the file.
+  // Append `daemon-reload` to a step that writes a unit file. Skip command steps, because we cannot be sure what they write.
   const complete = spec.kind === 'command' ? draft : withUnitReload(draft)
   return touches === undefined ? complete : { ...complete, touches }
 }
 
 /**
- * A step may delete a path that contains the run's start time. That time is unknown during planning, so we cannot check whether
- * the path exists. Throws unless the time format includes seconds, because otherwise an earlier run may have created that path.
+ * Requires a timestamp in a deleted path to include seconds.
+ * Planning cannot check whether such a path exists, so the path must differ from the paths of earlier runs.
  */
 function requireStartTimeToTheSecond({ goal }: StepDraft, keyPath: KeyPath): void {
   if (listStartTimeFormats(JSON.stringify(goal)).every(format => format.includes('ss'))) return

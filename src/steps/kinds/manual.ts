@@ -6,10 +6,7 @@ import { readMessage } from '../language/reader.ts'
 import { buildQuestion, TIME_FOR_AN_ANSWER } from './pause.ts'
 import type { StepKind } from './stepKind.ts'
 
-/**
- * The `manual` step. To make the person's answer available to later steps, we pipe it through `cat` on the host, and store the
- * output in the same way as the output of any command with `register`.
- */
+/** The `manual` step. The operator's answer is piped through `cat` on the host, so that `register` can save it like any output. */
 export const manualKind: StepKind<ManualSpec> = {
   title: 'Ask an operator to do a manual task',
   does: 'Shows instructions to an operator in every run. Records who did the task, and the evidence that `expect` asks for. Without a terminal, the run waits with exit code 19, and `runbook resume --answer yes --evidence NAME=VALUE` continues it.',

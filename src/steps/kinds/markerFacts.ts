@@ -82,8 +82,8 @@ export const pendingHandlersFact: Fact<PendingMarkers> = {
 }
 
 /**
- * Finds `onChange` steps that are still pending on a host although the playbook no longer has any such step.
- * The answer is left out of the plan's digest.
+ * Finds `onChange` handlers that are still pending on a host, although the playbook no longer has any handlers.
+ * The result does not affect the plan's digest.
  */
 export const leftoverHandlersFact: Fact<PendingMarkers> = {
   ...pendingHandlersFact,

@@ -122,7 +122,7 @@ function draftMountStep(
   return needsRemount ? { ...draft, risk: 'interrupts' } : draft
 }
 
-/** True if the path is mounted, but not as the check expects, so that it is remounted under the programs that use it. */
+/** True if the path is mounted with the wrong settings. The step will then remount it, possibly while programs are using it. */
 function isMountedWithOtherSettings(check: Check, facts: Facts): boolean {
   const isMounted = Boolean(getProperty(lookUpAnswer(check, facts), 'now'))
   return isMounted && !checkHolds({ ...check, is: { now: getProperty(check.is, 'now') ?? null } }, facts)

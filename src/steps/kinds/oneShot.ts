@@ -9,9 +9,9 @@ import type { HostContext, StepDraft } from './stepKind.ts'
 import { RELOAD_CHANGED_UNIT } from './unitFiles.ts'
 
 /**
- * Runs a systemd unit to completion. systemctl waits for a unit to finish only if its type is `oneshot`, so other types are
- * rejected. A unit with RemainAfterExit stays active after finishing, and needs `restart` to run again. Otherwise we use `start`:
- * if a timer has already started the unit, `start` waits for that run, whereas `restart` would kill it [systemd.service(5)].
+ * Runs a systemd unit to completion. The unit must be of type `oneshot`, because systemctl does not wait for other types.
+ * We prefer `start` to `restart`, which would kill a run that a timer has started [systemd.service(5)].
+ * A unit that is still active because of RemainAfterExit does need `restart`.
  */
 const ONE_SHOT_SCRIPT = `${START_UNIT}
 ${RELOAD_CHANGED_UNIT}

@@ -20,7 +20,7 @@ const INSTALL_SCRIPT = embedScript('steps/kinds/packageInstall.sh', { HAS_APT })
 const RPM_REMOVE = embedScript('steps/kinds/packageRpmRemove.sh')
 const REPLACE_SCRIPT = embedScript('steps/kinds/packageReplace.sh', { HAS_APT })
 
-/** Removes packages, but fails if others, such as Docker Engine, depend on them. Skips names that are not installed. */
+/** Removes packages, and skips any that are not installed. Fails if another package, such as Docker Engine, depends on them. */
 const REMOVE_SCRIPT = `${APT}
 ${RPM_TOOL}
 ${RPM_REMOVE}

@@ -99,10 +99,7 @@ function parseStatOutput(result: Exit): StatOutput | undefined {
 
 export type GoalAndOps = Pick<Change, 'goal' | 'run'>
 
-/**
- * A file's path and permissions. If the step specifies no mode, `mode` applies only to a newly created file, and `oldMode` says
- * what happens to the mode of an existing file.
- */
+/** A file's path and permissions. If the step specifies no mode, `mode` is for a new file and `oldMode` for an existing file. */
 export type FileTarget = FileTargetSpec & FileMode
 
 export interface FileTargetSpec {

@@ -38,8 +38,8 @@ const answerFact: Fact = {
 }
 
 /**
- * Builds a `pause` step, which waits for some time or asks for confirmation. By default, `withoutNeedlessQuestions` later drops
- * the prompt if the plan has nothing to change. Setting `opaque` or a `goal` here prevents that.
+ * Builds a `pause` step, which waits for some time or asks for confirmation.
+ * A question is normally dropped if the plan has nothing to change. A step with `opaque` or a `goal` is exempt.
  */
 function draftPauseStep(spec: PauseSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { playbookName, host, slug, read } = context

@@ -19,7 +19,7 @@ const MAX_PRUNED_FILES = 200
 
 const LIST_SCRIPT = embedScript('steps/kinds/pruneList.sh', { MAX_PRUNED_FILES })
 
-/** Lists a folder's entries, except those named in the argument `keep`. A name with a trailing slash also covers its subtree. */
+/** Lists the entries of a folder that are not in the list `keep`. In that list, `name/` stands for a whole subfolder. */
 export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   name: 'step.others',
   about: `The entries of the folder args {path} that are not in args {keep}: {others}, at most ${MAX_PRUNED_FILES + 1} names.`,

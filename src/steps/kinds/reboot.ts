@@ -69,8 +69,7 @@ function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostC
   return {
     goal: [
       ...(hasOnChange ? [] : [{ fact: rebootNeededFact.name, host, is: { wanted: false } }]),
-      // `isUp` is deliberately not checked here, because a host that is still booting would then appear to need a reboot. After a
-      // real reboot, the step's own wait for `isUp` confirms that the host is back.
+      // Do not check here that the host is up, because a booting host would then seem to need a reboot. The step waits for it.
       markerAbsentCheck(host, marker),
     ],
     // If the host is already booting or shutting down, wait for that to finish first.

@@ -9,7 +9,7 @@ const PUBLISHED = 'published='
 
 export type RemainingRulesArgs = {
   readonly backend: string
-  /** Evaluate the firewall as if its rules for these ports and the source address `from` had already been deleted. */
+  /** The ports whose firewall rules are about to be deleted. `from` is the source address of these rules. */
   readonly without: readonly string[]
   readonly from: string
   readonly needed: readonly string[]

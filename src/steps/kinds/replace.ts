@@ -35,6 +35,6 @@ export const replaceKind: StepKind<ReplaceSpec> = {
   draft: draftReplaceStep,
   forecast: listFileEditWarnings,
   warningFact: mountedFact,
-  // A replacement may add or remove text that a later step looks for, so count the whole file as changed.
+  // Report the whole file as changed, because a replacement can affect any line that a later step checks.
   touches: draft => ({ goalPaths: true, paths: listCheckedValues(draft, 'path') }),
 }

@@ -7,9 +7,7 @@ import { clearSimulatedHandlerOnSuccess } from './markerFacts.ts'
 import type { StepDraft, HostContext, ChangeTrigger } from './stepKind.ts'
 import { RELOAD_CHANGED_UNIT } from './unitFiles.ts'
 
-/**
- * Shell script that restarts or reloads a systemd unit. It acts only if the unit is stopped or an `onChange` trigger is pending.
- */
+/** Shell script that restarts or reloads a systemd unit. It skips a running unit unless `onChange` has been triggered. */
 const RESTART_SCRIPT = `${SET_MARKER_FOLDER}
 ${START_UNIT}
 ${STAYS_UP}
@@ -22,7 +20,7 @@ const RESTART_SCRIPT_NAME = 'runbook-step-restart'
 const PLAIN_RESTART_SCRIPT = `${START_UNIT}\n${STAYS_UP}\n${RELOAD_CHANGED_UNIT}\nstart_unit "$1" "$2" stays_up`
 
 const RESTART_VERBS = { restarted: 'restart', reloaded: 'reload-or-restart' } as const
-/** systemctl verbs for a rollback, which leave a stopped unit stopped. */
+/** The systemctl commands for a rollback. They do not start a unit that is stopped. */
 const UNDO_VERBS = { restarted: 'try-restart', reloaded: 'reload-or-try-restart' } as const
 
 /** Builds a step that starts a systemd unit, and restarts or reloads it when a step listed under `onChange` has changed something. */

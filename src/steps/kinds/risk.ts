@@ -11,9 +11,8 @@ import type { StepDraft } from './stepKind.ts'
 import { usesItem } from '../../plan/itemValues.ts'
 
 /**
- * Returns the risk level of a user-defined step.
- * A step that deletes data is always rated irreversible, so that a lower `risk:` cannot be used to avoid an approval.
- * For a command or a request, runbook can only guess whether it deletes data. There, an explicit `risk:` or `undo:` wins.
+ * Returns the risk level of a user-defined step. Deleting data is rated irreversible, so that `risk:` cannot bypass an approval.
+ * Commands and HTTP requests are an exception. runbook only guesses what they delete, so their `risk:` or `undo:` is trusted.
  */
 export function determineStepRisk(
   entry: StepEntry,
@@ -27,7 +26,7 @@ export function determineStepRisk(
 
 function isDestructive(entry: StepEntry, action: ActionSpec, draft: StepDraft): boolean {
   const { risk: declaredRisk } = entry.spec
-  // Under `rescue` or `always`, a DELETE removes what its own group has created, such as the silence of an alert.
+  // A DELETE in `rescue` or `always` is assumed to be a cleanup, such as removing an alert silence that the run has created.
   if (action.kind === 'http')
     return declaredRisk === undefined && action.method === 'DELETE' && !findGroupOwningRescueOrAlways(entry)
   if (action.kind !== 'command')
@@ -58,19 +57,13 @@ export function explainRiskOfUnseenDeletion({ spec, path }: StepEntry): readonly
   return [createFinding('RB0971', path, message, "write 'risk: none' if the files are disposable")]
 }
 
-/**
- * True if the command deletes files with `xargs rm`, so that we cannot see which files. The exception is
- * `find /some/path | xargs rm`, whose risk is judged by the path given to `find`.
- */
+/** True if the command runs `xargs rm` on files that we cannot identify. In `find /some/path | xargs rm`, the path is known. */
 function deletesUnseenFiles(line: string): boolean {
   const commands = listShellCommands(line)
   return commands.some((command, i) => isXargsRm(command) && !commands[i - 1]?.startsWith('find /'))
 }
 
-/**
- * True if a command may delete a path that starts with the current `forEach` item, in a loop whose items are unknown until run
- * time.
- */
+/** True if a command may delete a path that comes from a loop item, and that item is unknown until run time. */
 function deletesItem(line: string, { run }: StepDraft): boolean {
   const mayBeItem = (path: string): boolean => /^["']?\$/.test(path)
   return (
@@ -96,10 +89,7 @@ const toLine = (words: Command['argv']): string => unwrapCommand(words).map(toTe
 
 const getWrittenCommandText = ({ argv = [], shell }: CommandSpec): string => shell ?? toLine([argv].flat())
 
-/**
- * Returns two forms of a command: as written in the playbook, and with its expressions evaluated. We need the written form
- * because the expressions cannot always be evaluated before the host has been queried.
- */
+/** Returns a command both as written and as evaluated. Before the host has been queried, only the written form may be complete. */
 function listCommandTexts(action: CommandSpec, { run: [op] }: StepDraft): readonly string[] {
   const planned = op && 'exec' in op ? stripHandlerBookkeeping(op.exec) : undefined
   return [getWrittenCommandText(action), toLine(planned?.argv ?? [])]

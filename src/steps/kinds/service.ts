@@ -20,10 +20,9 @@ const NO_INSTALL_SECTION_WARNING = String.raw`have no (installation config|\[Ins
 
 /**
  * Shell script that enables or disables a systemd unit.
- * It looks up the unit's real name first, because systemctl refuses an alias such as `sshd` on Debian.
- * It fails if asked to disable an alias that is a symlink in /etc/systemd/system, because disabling would delete that alias.
- * `systemctl enable` reloads all unit files, three times for a unit with an init script. So it is skipped for an enabled service,
- * unless the loaded file has changed or has been overridden in /etc.
+ * - It resolves an alias such as `sshd` first, because systemctl refuses aliases.
+ * - It refuses to disable an alias in /etc/systemd/system, because that would delete the alias.
+ * - It skips `systemctl enable` where possible, because that command reloads all unit files, up to three times.
  */
 const SET_BOOT_SCRIPT = `shown=$(systemctl show --property=Id,UnitFileState,NeedDaemonReload,FragmentPath "$2")
 unit=$(echo "$shown" | sed -n 's/^Id=//p')
@@ -100,10 +99,7 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
   }
 }
 
-/**
- * Decides whether to enable a unit at boot when the step does not specify it. Returns undefined to leave the host's setting
- * unchanged.
- */
+/** Returns the default for a `service` step's `enabled` key. Undefined means that the host's setting is left unchanged. */
 function chooseBootSetting(
   name: string,
   state: ServiceSpec['state'],

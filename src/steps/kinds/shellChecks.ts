@@ -30,14 +30,14 @@ export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck 
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
   const contentLine = buildGlobForExpectedContent(expected)
   if (type === undefined || contentLine === NOT_EXPRESSIBLE_AS_GLOB) return undefined
-  // Give up if the command's output does not fit the check. A plain `stat` fits only a check that ignores the file's content.
-  // A command that also reads the content fits only a content check of a regular file.
+  // Give up unless the command's output fits the check. A content check needs the file's content as well as `stat`,
+  // and any other check needs `stat` alone.
   const checksContent = contentLine !== CONTENT_IS_NOT_CHECKED
   if (isStatOnly ? checksContent : !checksContent || kind !== 'file') return undefined
   const mode = expected['private'] === true ? '[0-7]*0' : modeGlob(expected['mode'])
   const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]
   if (statGlobs.includes(undefined)) return undefined
-  // Match only exit code 0, which guarantees that the command finished hashing or comparing the file's content.
+  // Require exit code 0, which proves that the command has read the whole file.
   const conclusive = anyStatus('same' in expected ? CONTENT_GLOBS.same : CONTENT_GLOBS.sha256)
   return buildShellCheck(
     `0|${statGlobs.join('|')}${isStatOnly ? '' : '\n'}${contentLine}|*`,
@@ -78,9 +78,7 @@ function buildShellCheck(holds: string, known: readonly string[], isStatOnly: bo
   return { holds, known, ...(isStatOnly && { quick: true as const }) }
 }
 
-/**
- * Returns the glob patterns with which a host's shell can evaluate the result of a script that prints `same`, `other` or `none`.
- */
+/** Returns shell patterns for checking the output of a script that prints `same`, `other` or `none`. */
 export function comparisonShellCheck(_args: Json | undefined, expected: Json): ShellCheck | undefined {
   return expected === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined
 }
@@ -160,10 +158,7 @@ export function accountShellCheck(_args: Json | undefined, expected: Json): Shel
   return joinShellCheck(parts, [NO_SUCH_USER])
 }
 
-/**
- * A command's output is compared with the expected text on the host, but only up to this length, because the host may truncate
- * longer output. For a longer text, runbook does the comparison itself.
- */
+/** The longest command output that the host can check by itself. Longer output may be truncated there, so runbook checks it. */
 const MAX_CHARS_THAT_HOST_CAN_COMPARE = 1_000
 const ANY_OTHER_RESULT_FAILS = ['[0-9]*|*']
 const passOnlyIf = (resultGlob: string): ShellCheck => ({ holds: resultGlob, known: ANY_OTHER_RESULT_FAILS })

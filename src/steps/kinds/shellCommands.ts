@@ -2,7 +2,7 @@
 
 const SYSTEM_FOLDER = /^(?:\/usr)?\/s?bin\//
 
-/** Patterns for the words that may precede a program's name: keywords, variables, and programs that run their arguments, with their options. */
+/** Patterns for what may precede a program's name, such as `then`, `NAME=VALUE` or `sudo -u USER`. */
 const WRAPPERS = [
   /^(?:then|else|do|exec|nohup|\w+=\S*) /,
   /^(?:sudo|doas)(?: (?:-[AbEHiknPSs]*[CDghpRrTtUu]|--(?:user|group|chdir|host|prompt|role|type)) \S+| -\S+)* /,
@@ -21,7 +21,7 @@ export function withoutWrappers(command: string): string {
   return wrapper ? withoutWrappers(bare.replace(wrapper, '')) : bare
 }
 
-/** Lists the simple commands of a line, without quotes and wrappers, and with single blanks between their words. */
+/** Splits a shell line into commands. Removes quotes, extra spaces and wrappers such as `sudo`. */
 export function listShellCommands(line: string): readonly string[] {
   return line
     .replaceAll(/\$\{\{.*?\}\}/g, '$VALUE')

@@ -7,7 +7,7 @@ import type { Caveat, ForecastContext } from './caveat.ts'
 
 const LOGIN_SCRIPT_NAME = 'runbook-step-login'
 
-/** Prints the settings of sshd that keep users out. `sshd -T` fails without host keys, so its files are the fallback. */
+/** Prints the sshd settings that can block a login. Falls back on the config files, because `sshd -T` fails without host keys. */
 const LOGIN_SCRIPT = `[ -r /etc/ssh/sshd_config ] || exit
 settings=$({ sshd -T || cat /etc/ssh/sshd_config.d/*.conf /etc/ssh/sshd_config; } 2>/dev/null | grep -iE '^(usepam|allowusers|allowgroups) ')
 echo "$settings"

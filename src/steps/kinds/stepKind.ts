@@ -78,7 +78,7 @@ export function listCheckedValues(
 /** The location of the marker files that record an `onChange` handler as pending on one host. */
 export interface ChangeTrigger {
   readonly markerName: MarkerName
-  /** The hosts that record this `onChange` step as pending: the step's own host, or else the hosts of the steps that trigger it. */
+  /** The hosts that store whether this `onChange` step is pending. These are its own host, or the hosts that trigger it. */
   readonly markerHosts: readonly HostName[]
   /** False for a reboot without `onChange`, which runs only when the operating system asks for it. */
   readonly hasOnChange: boolean

@@ -29,7 +29,7 @@ export function nameUndoRecord(slug: string, subject: string, wanted: Json): str
   return `${digest([slug, subject]).slice(0, 12)}/${digest(wanted).slice(0, 8)}`
 }
 
-/** Each item of a loop over a runtime value needs its own record, since a new record replaces the previous one. */
+/** Names the record that a step saves for a rollback. Loop items need separate names, or they would overwrite each other. */
 export function nameUndoRecordOfStep({ slug, read }: HostContext, subject: string, wanted: Json): string {
   return (read.scope.loop ? ITEM_NAME_PREFIX : '') + nameUndoRecord(slug, subject, wanted)
 }

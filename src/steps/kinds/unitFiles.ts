@@ -1,4 +1,4 @@
-/** Keeps the definitions that systemd has loaded in line with the unit files that steps change. */
+/** Makes systemd reload its unit files after a step has changed one. */
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall, scriptOp } from '../../os/scriptCall.ts'
 import type { Change } from '../../plan/step.ts'

@@ -19,7 +19,7 @@ const MOVE_UPLOAD_SCRIPT = [
   // Prefer openssl, which hashes four times as fast as sha256sum.
   'sum=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || sum=$(sha256sum <"$1")',
   `${TAKE_OVER}; take_over "$3" "$1" "$4" || exit`,
-  // Flush the file to disk before the step counts as done, as jobs.sh does.
+  // Flush the file to disk before the step counts as done.
   'if [ "${sum%% *}" = "$2" ]; then mv -f -- "$1" "$3" || exit; dd if=/dev/null of="$3" conv=notrunc,fsync 2>/dev/null; exit 0; fi',
   'rm -f -- "$1"',
   'echo "the uploaded file differs from the plan: the file beside the playbook has changed, or the disk is full" >&2',

@@ -107,7 +107,7 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
   const groupItems = groups.map(one => `group ${one}`)
   const keyItems = read.list(spec.authorizedKeys ?? [], [...keyPath, 'authorizedKeys']).map(formatKeyItem)
   const record = draftRecordOfAdditions(name, groupItems, keyItems, context)
-  // Record the added SSH keys only after `usermod`, because it may change the home folder that contains authorized_keys.
+  // Record the SSH keys after `usermod`, which may change the home folder and with it the path of authorized_keys.
   const run: readonly Op[] = [
     ...record.noteGroups,
     scriptOp(ADD_USER_SCRIPT, 'runbook-step-user-add', [name, ...create], 60),
@@ -134,9 +134,8 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
 }
 
 /**
- * Builds the operations that record on the host which groups and SSH keys this playbook gave to a user, so that they can be
- * removed later. A one-off task (`procedure: true`) records nothing: it does not describe the user's desired state, so its
- * additions stay.
+ * Builds the operations that record which groups and SSH keys a user was given, so that they can be removed later.
+ * A one-off playbook (`procedure: true`) records nothing, because its additions are meant to stay.
  */
 function draftRecordOfAdditions(
   name: string,

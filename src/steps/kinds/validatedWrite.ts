@@ -14,7 +14,7 @@ export const TAKE_OVER = embedScript('steps/kinds/takeOver.sh')
 export const VALIDATE_SECONDS = 30
 const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g
 
-/** The name of the script that runs a step's `validate` command. It identifies an operation that changes nothing. */
+/** The name of the script that runs a step's `validate` command. Other code recognizes this script as read-only by its name. */
 export const VALIDATE_SCRIPT_NAME = 'runbook-step-try'
 
 /** Runs a validation command, and deletes the temporary file if it fails. Arguments: temporary file, command. */

@@ -8,9 +8,7 @@ import { createOutputAsCodeError, listTextsThatAddCode } from './hostValuesInScr
 import { listInterpretedWords } from './interpretedWords.ts'
 import type { ValueReader } from './reader.ts'
 
-/**
- * Returns a dummy action for a step whose action is a `${{ … }}` expression that cannot be evaluated yet. Such a step never runs.
- */
+/** Returns a placeholder for an action that cannot be evaluated yet. The placeholder never runs. */
 export function buildStandInAction({ whole = [] }: StepSpec): ActionSpec {
   return { kind: 'pause', message: whole[0]?.keys ?? '', always: true }
 }

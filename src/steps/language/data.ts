@@ -9,7 +9,7 @@ interface Deferred {
   readonly value: Value
 }
 
-/** Name of the host query that runs a command from the playbook's `facts:` during apply, after the step named by its `after` key. */
+/** Name of the query that reads a `facts:` entry with `after`. Such an entry is read during the run, not during planning. */
 export const LATER_FACT = 'step.later'
 export const CONDITION_FACT = 'step.condition'
 export const COMPUTED_FACT = 'step.computed'
@@ -64,10 +64,7 @@ export function isDeferred(value: Data): value is Deferred {
 
 const isReadDuringRun = (query: FactRef): boolean => query.fact === LATER_FACT
 
-/**
- * True if the value uses an entry of the playbook's `facts:` that cannot be read until the run. False if it also contains a
- * secret.
- */
+/** True if the value depends on a fact that is read during the run, and contains no secret. */
 export function isKnownOnlyAtRunTime(value: Value): boolean {
   if (typeof value === 'string') return false
   if ('fact' in value && typeof value.default === 'object') return isKnownOnlyAtRunTime(value.default)
@@ -104,7 +101,7 @@ export function findCommonType(types: readonly string[]): string {
   return others.length === 0 ? first : 'dyn'
 }
 
-/** Maps each list or map that was converted for CEL back to its original, so that an expression can return the very same object. */
+/** Maps converted CEL lists and maps back to their originals, to preserve object identity. */
 const originalByCelValue = new WeakMap<object, readonly Data[] | DataMap>()
 
 const celValueByOriginal = new WeakMap<object, object>()

@@ -5,10 +5,7 @@ import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, Defe
 import { StepError, LateValueError } from '../errors.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 
-/**
- * A wildcard in a list of the variable or fact names that an expression reads. The expression may then read any of them, as
- * `vars[name]` does.
- */
+/** Stands for "any variable or fact" in the list of an expression's inputs. Needed for computed names, as in `vars[name]`. */
 export const ANY_NAME = ''
 
 /** The names that an expression reads: variables, entries of `facts:` and top-level identifiers such as 'machine'. */
@@ -45,7 +42,7 @@ export function hasRuntimeValue(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.values(value).some(hasRuntimeValue)
 }
 
-/** Replaces a secret in the serialized inputs of a run-time condition, when the secret's value must not be read. */
+/** Stored in place of a secret that a run-time condition receives but must not read. */
 export const MASKED_SECRET = '(a secret that no condition reads)'
 
 /**
@@ -113,7 +110,7 @@ export function snapshotInputs(
 function serializeConditionInput(value: Data, masksSecrets: boolean): Json {
   if (isDeferred(value)) {
     const { value: factOrSecret } = value
-    // Pass the fact's entire value as JSON, and select the member later. Otherwise a number or a list would arrive as a string.
+    // Pass the whole fact as JSON, so that numbers and lists keep their types. The wanted member is selected later.
     if (typeof factOrSecret === 'object' && 'fact' in factOrSecret && isKnownOnlyAtRunTime(factOrSecret)) {
       const [_section, _name, ...memberPath] = factOrSecret.pick.split('.')
       return { fact: { ...factOrSecret.fact }, pick: 'json', ...(memberPath.length > 0 && { memberPath }) }

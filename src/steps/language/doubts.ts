@@ -5,7 +5,8 @@
 
 export interface Doubt {
   /**
-   * - `comparedSecret`: a secret was compared with a string. The secret is not read yet, so the two always count as different.
+   * The kind of likely mistake:
+   * - `comparedSecret`: a secret was compared with a string. They count as different, because the secret is not read yet.
    * - `wordAsBoolean`: a string such as `no` was used as a boolean, where it counts as true.
    */
   readonly about: 'comparedSecret' | 'wordAsBoolean'

@@ -49,10 +49,7 @@ export interface ExpressionLanguage {
 
 export const MAX_EXPRESSION_CHARS = 2_000
 const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)$/
-/**
- * Name of runbook's own version of the CEL function `matches`. The built-in one can be very slow on some patterns.
- * A separate name is needed because CEL does not allow overriding a built-in function.
- */
+/** The name of our own version of CEL's `matches`. The built-in version can be very slow, and cannot be overridden. */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
 export function createLanguage(...varSets: readonly DataMap[]): ExpressionLanguage {
@@ -176,8 +173,8 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
 }
 
 /**
- * True if an expression needs a value that is nested inside a variable and is unknown until run time. We find out by evaluating
- * the expression, so short-circuiting applies: `vars.enabled && vars.given.port == 80` needs no port while `enabled` is false.
+ * True if the expression needs a run-time value that is nested inside a variable.
+ * Short-circuiting counts: `vars.enabled && vars.given.port == 80` needs no port while `enabled` is false.
  */
 function needsNestedRuntimeValue(
   source: string,
@@ -264,7 +261,7 @@ function parseExpression(
   }
 }
 
-/** cel-js does not limit `map`, `filter`, `all` and `exists`, so this wraps its loop handler. */
+/** Limits the number of items that `map`, `filter`, `all` and `exists` may process. cel-js has no such limit. */
 function patchCelLoopToEnforceItemLimit(node: ASTNode): void {
   type Loop = { op: string; handle: (items: unknown, ...rest: unknown[]) => unknown }
   const expandedMacro = (node as { meta?: { alternate?: Loop } }).meta?.alternate

@@ -9,17 +9,15 @@ import type { Scope } from './scope.ts'
 interface FailedInput {
   readonly name: string
   readonly error: Error
-  /**
-   * If true, the error is thrown before the expression is evaluated. If false, it is thrown only if evaluation reads this input.
-   */
+  /** True to throw the error even if the expression never reads this input. */
   readonly stopsAtOnce: boolean
 }
 
 /**
- * Lists the variables and facts that an expression mentions but that failed to evaluate on this host.
- * Such a failure usually matters only if the value is read. In `isRedHat && facts.rpm == "x"`, the fact may fail on Debian hosts.
- * But we fail immediately for `has(facts.rpm)` and `facts.?rpm`, which would mistake the failure for a missing value, and for an
- * expression that is evaluated at run time, which needs all its inputs.
+ * Lists the inputs of an expression that failed to evaluate on this host.
+ * A failure usually matters only if the input is read, so `isRedHat && facts.rpm == "x"` works on Debian. It always matters in:
+ * - `has(facts.rpm)` and `facts.?rpm`, which would mistake the failure for a missing value
+ * - an expression that is evaluated at run time, which needs all its inputs
  */
 export function listFailedInputs(
   source: string,

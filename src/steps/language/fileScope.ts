@@ -37,18 +37,15 @@ function withoutLocalValues(scope: Scope): Omit<Scope, 'vars'> {
   return shared
 }
 
-/**
- * Walks up the chain of including files, and returns the first scope that defines the variable. A file included with `inherit`
- * passes on all of its parent's variables, even those that it does not declare itself.
- */
+/** Returns the nearest scope that defines the variable. Follows `inherit` upwards through the including files. */
 function findScopeWithVariable(name: string, scope: Scope | undefined): Scope | undefined {
   if (scope === undefined || Object.hasOwn(scope.vars, name) || scope.failed?.has(name)) return scope
   return findScopeWithVariable(name, scope.inheritsFrom)
 }
 
 /**
- * Builds the values that expressions in an included file can see. The last argument holds the variables that the including step
- * passes under `with`, and the file's own facts.
+ * Builds the scope for the expressions in an included file.
+ * The last argument holds the file's parameters (`with`) and its own facts.
  */
 export function buildScopeOfFile(
   uses: NonNullable<StepSpec['uses']>,
@@ -87,10 +84,7 @@ export function buildScopeOfFile(
   }
 }
 
-/**
- * The `facts:` of all included files are stored together, each under its file's name prefix. Returns the facts of one file, with
- * the prefix removed from their names.
- */
+/** Returns the facts of one included file. They are stored under the file's name prefix, which is removed here. */
 export function selectFactsOfFile(
   { facts = {}, failedFacts = new Map() }: FactValues,
   prefix: string,
@@ -107,8 +101,8 @@ export function selectFactsOfFile(
 }
 
 /**
- * Returns the variables available to the commands under an included file's `facts:`. These commands are built before any host is
- * queried, so some `with` values cannot be evaluated yet. Such a value causes an error only in the facts that use it.
+ * Builds the scope for the `facts:` commands of an included file.
+ * No host has been queried yet, so some of the file's parameters may be unknown. Only the facts that use them fail.
  */
 export function buildScopeForFactsOfFile({ spec, path, groups }: StepEntry, playbookScope: Scope): Scope {
   return [...groups, spec].reduce((scope, { uses }, depth) => {

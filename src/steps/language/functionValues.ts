@@ -81,7 +81,7 @@ export function printJson(value: unknown, indent?: number, depth = 0): string {
   return `${open}${members.map(member => newLine(depth + 1) + member).join(',')}${newLine(depth)}${close}`
 }
 
-/** Reads JSON, and keeps whole numbers apart from fractions such as 1.0. */
+/** Parses JSON. Integers become BigInt, so that 1 and 1.0 stay distinct. */
 export function parseJson(text: string): unknown {
   // The YAML parser alone would accept more than JSON.
   JSON.parse(text)

@@ -14,7 +14,7 @@ export interface Flow {
   readonly from: 'facts' | 'vars' | 'machine' | 'item' | 'otherHost'
   readonly name: string
   readonly isQuoted: boolean
-  /** True if the input's own characters cannot end up in the result, because it is only used to compute a number or a hash. */
+  /** True if the input is only used to compute a number or a hash, so that it cannot inject any characters. */
   readonly isTextless?: true
 }
 

@@ -17,15 +17,10 @@ import type { HostText } from './scope.ts'
 /** Matches the characters that may have a meaning for a shell. */
 const SPECIAL = /[^\w@%+=:,./\-\P{ASCII}]/gu
 const PLAIN_REFERENCE = /^[\w.[\]]+$/
-/**
- * A placeholder that we put in place of each untrusted value before parsing the script, to find out how that position is quoted.
- */
+/** Stands for an untrusted value while we parse a script to find out which quotes surround the value. */
 const GAP = 'RUNBOOKVALUE'
 
-/**
- * Lists the untrusted strings from hosts that may have contributed a shell metacharacter to `result`. Metacharacters that the
- * playbook's author wrote are intentional, and are ignored.
- */
+/** Lists the untrusted strings that may have put a shell metacharacter into `result`. */
 export function listTextsThatAddCode(result: string, hostTexts: readonly HostText[]): readonly HostText[] {
   const specials = [...new Set(result.match(SPECIAL))]
   return hostTexts.filter(({ text }) => specials.some(special => text.includes(special)))
@@ -40,7 +35,7 @@ export function createOutputAsCodeError(source: string, path: KeyPath): StepErro
 
 interface Piece {
   readonly text: string
-  /** Set if the text comes at least partly from a host, and the shell could misread it unless it is quoted. */
+  /** Set if the text contains output from a host that must be quoted for the shell. */
   readonly unsafe?: { readonly source: string; readonly kind: 'value' | 'quoted' | 'mixed' }
 }
 
@@ -91,7 +86,7 @@ const ESCAPES = {
   double: (text: string) => `"${quote(text)}"`,
 }
 
-/** The shell syntax nodes inside which the normal quoting rules apply. In any other node, we do not rely on quoting a value. */
+/** The kinds of shell syntax in which quoting a value is enough to make it safe. */
 const PLACES_WITH_PLAIN_QUOTING =
   /^(?:Script|Statement|CompoundList|Pipeline|AndOr|If|Elif|For|While|Function|Subshell|BraceGroup|Case|CaseItem|Redirected|Redirect|Command|CommandExpansion|Assignment|Word|Literal|SingleQuoted|DoubleQuoted)$/
 
@@ -148,7 +143,7 @@ function reportRuntimeValues(code: readonly Value[], read: ValueReader, path: Ke
       read.report(createOutputAsCodeError(showValue(part).replaceAll(/^\$\{\{ | \}\}$/g, ''), path))
 }
 
-/** Evaluates a command's `stdin`. Reports an error if a shell would run it, and it has a value that is read during the run. */
+/** Evaluates a command's `stdin`. Reports an error if a shell would execute a run-time value from it. */
 export function readInput(input: Interpolated, line: CommandLine, read: ValueReader, path: KeyPath): Value {
   const value = read.value(input, path)
   if (runsItsInput(line.argv ?? line.shell?.trim().split(/\s+/) ?? []))
@@ -166,7 +161,7 @@ export function readArguments(
   path: KeyPath,
 ): readonly Value[] {
   const argv = read.values(input, path)
-  // If a host's output names the program, nobody has approved what runs.
+  // The program's name must not come from a host's output, because reviewers could not see what will run.
   const [program = ''] = argv
   if (typeof program === 'object' && 'fact' in program) reportRuntimeValues([program], read, path)
   const code = input.some(word => word.includes('${{')) ? listInterpretedWords(argv) : []

@@ -33,7 +33,7 @@ function dropOptions(args: readonly Value[], takesValue = /^$/): readonly Value[
   return /^[-+]/.test(first) ? dropOptions(args.slice(takesValue.test(first) ? 2 : 1), takesValue) : args
 }
 
-/** With `-c` among its options, a shell runs its first operand. The later ones are data. */
+/** Returns the script in `sh -c SCRIPT ARGS…`. The remaining arguments are not run as code. */
 function findScriptOfShell(args: readonly Value[]): readonly Value[] {
   const operands = dropOptions(args, SHELL_OPTION_WITH_VALUE)
   const options = args.slice(0, args.length - operands.length)

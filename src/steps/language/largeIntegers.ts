@@ -13,7 +13,7 @@ export function parseWithLargeIntegers(text: string, convert: (digits: string) =
   )
 }
 
-/** Replaces each large integer in an expression's result by its digits, which the journal can store. */
+/** Converts large integers in an expression's result to strings, because the JSON journal cannot store them as numbers. */
 export function withLargeIntegersAsText(value: unknown): unknown {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? value : String(value)
   if (Array.isArray(value)) return value.map(withLargeIntegersAsText)

@@ -5,7 +5,7 @@ import { LATER_FACT } from './data.ts'
 import { parseWithLargeIntegers } from './largeIntegers.ts'
 import { playbookFact } from './playbookFacts.ts'
 
-/** Runs a command from the playbook's `facts:` that must wait for a certain step. It runs during apply, just before its value is used. */
+/** Runs the command of a `facts:` entry that has `after`. It runs during apply, just before its value is used. */
 export const laterFact: Fact = {
   name: LATER_FACT,
   subject: (_, host) => `the output of a 'facts' command on ${host}`,
@@ -23,7 +23,7 @@ export const laterFact: Fact = {
     if (value === undefined) return undefined
     const isJsonOutput = 'value' in answer && getProperty(args, 'format') === 'json'
     const json = isJsonOutput ? result.stdout : JSON.stringify(value)
-    // `facts` is only inserted into texts, so digits are enough there. Expressions read `json`, where a number stays one.
+    // Large integers become strings in `facts`, which is only used in text. They stay numbers in `json`, which expressions read.
     return {
       facts: { [requireStringArg(args, 'name')]: parseWithLargeIntegers(json, String) as Json },
       json: JSON.stringify(parseWithLargeIntegers(json, JSON.rawJSON)),

@@ -77,10 +77,7 @@ export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext
     .instances
 }
 
-/**
- * Counts steps and loop items, to enforce size limits. Items are counted too, because nested loops can take a long time to expand
- * even if they produce no steps.
- */
+/** Counts steps and loop items, to enforce size limits. Even a loop that produces no steps takes time to expand. */
 type CountingContext = LoopContext & {
   readonly counts: { steps: number; items: number }
   readonly loopIds: string[]
@@ -107,10 +104,7 @@ interface Expanded {
   readonly results: Results
 }
 
-/**
- * Expands a list of steps. The returned `frame` holds each host's variables after the last step, including the outputs that the
- * steps have saved with `register`.
- */
+/** Expands a list of steps. Also returns the variables after the last step, including outputs saved with `register`. */
 function expandSpecs(
   specs: readonly StepSpec[],
   parentPath: KeyPath,
@@ -194,10 +188,7 @@ function evaluateOutputs({ spec, path }: StepEntry, scope: Scope, context: LoopC
   }
 }
 
-/**
- * Combines the outputs that a loop's iterations save with `register`. After the loop, each registered name holds a map from item
- * name to that iteration's output.
- */
+/** Collects the `register` outputs of all iterations of a loop. Later steps see them as a map, keyed by item name. */
 function collectResultsOfLoop(
   spec: StepSpec,
   iterations: readonly (Expanded & { readonly itemFrame: LoopFrame })[],
@@ -292,7 +283,7 @@ function restrictLoopScopesToStepHosts({ hosts }: StepSpec, frame: LoopFrame): L
   return { ...frame, scopes }
 }
 
-/** Returns one loop iteration per distinct item across all hosts, because each host may have a different `forEach` list. */
+/** Returns one loop iteration per distinct item. Hosts may have different `forEach` lists, so their items are merged. */
 function listLoopIterationsAcrossHosts(
   entry: StepEntry,
   forEach: Json,
@@ -309,7 +300,7 @@ function listLoopIterationsAcrossHosts(
     const fail = (error: unknown, where?: KeyPath): void => {
       if (error instanceof UndecidedError) {
         loopContext.reportUndecided(path, host, error)
-        // The `forEach` list is unknown until the host has been queried, so create one temporary iteration in place of all its items.
+        // The list is unknown until the host has been queried. Use a single placeholder iteration for now.
         const itemsOf = typeof forEach === 'string' ? forEach : JSON.stringify(forEach)
         frames.set('', (frames.get('') ?? new Map<HostName, Scope>()).set(host, { ...scope, itemsOf }))
       } else if (error instanceof StepError) loopContext.reportError(where ?? [...path, ...error.path], error)
@@ -376,7 +367,7 @@ function takeLoopId(name: string, { loopIds }: CountingContext): string {
   return `${name}/${loopIds.filter(other => other === name).length}`
 }
 
-/** A `when` that does not use `item` is evaluated before the loop, so hosts that skip the step need not define the list. */
+/** False if `when` skips the whole loop. It is checked first, so that hosts that skip the step need not define the list. */
 function mayConditionHoldForSomeLoopItem({ when }: StepSpec, scope: Scope, context: LoopContext): boolean {
   if (when === undefined || mentionsItem(when)) return true
   const read = createReaderForScope(scope, context)

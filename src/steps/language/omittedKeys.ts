@@ -9,7 +9,7 @@ const OPTIONAL_KEYS: ReadonlySet<string> = new Set(
 
 const MAY_EVALUATE_TO_NULL = /^\$\{\{.*\bnull\b/s
 
-/** Leaves out each optional key whose `${{ … }}` gives null, as in `owner: ${{ item.?owner.orValue(null) }}`. */
+/** Removes optional keys that evaluate to null, such as `owner: ${{ item.?owner.orValue(null) }}` for an item without an owner. */
 export function omitNullKeys(action: ActionSpec, read: ValueReader): ActionSpec {
   const givesNull = ([key, value]: readonly [string, unknown]): boolean => {
     if (!OPTIONAL_KEYS.has(key) || typeof value !== 'string' || !MAY_EVALUATE_TO_NULL.test(value))

@@ -186,8 +186,8 @@ export function listPlanTimeFactQueries(topology: Topology, hosts: readonly Host
 }
 
 /**
- * When a run is resumed with an edited playbook, returns the result that a `facts:` query had at the start of that run. We do not
- * query again, because the steps that have already finished may have changed the result.
+ * Returns a fact's value from the start of the run that is being resumed with an edited playbook.
+ * Querying again would be wrong, because finished steps may have changed the value.
  */
 export const getKeptAnswer = (query: FactRef, { continues }: Topology) =>
   continues?.answers[factKey(query)] as FactResult | undefined
@@ -220,10 +220,7 @@ export function resolveHostFacts(topology: Topology, host: HostName, facts: Fact
   return { facts: values, failedFacts: failed }
 }
 
-/**
- * Caches the errors for `facts:` entries that a step uses before their value is available. Errors are expensive to create, so all
- * hosts share the same error object.
- */
+/** Caches the errors for facts that are used too early. Errors are expensive to create, so all hosts share them. */
 const tooEarlyErrors = new WeakMap<object, StepError>()
 
 function createTooEarlyError(fullName: string, step = ''): StepError {

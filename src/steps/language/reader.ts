@@ -73,7 +73,7 @@ export interface ValueReader {
   value(input: Interpolated, path: KeyPath): Value
   /** Evaluates a list of strings. An item that is a single `${{ … }}` and gives a list is flattened. */
   list(input: readonly Interpolated[], path: KeyPath): readonly string[]
-  /** Evaluates a list of strings whose items may also be values that are read during the run. */
+  /** Evaluates a list of strings. Items may contain values that are unknown until run time. */
   values(input: readonly Interpolated[], path: KeyPath): readonly Value[]
   number(input: Interpolated | number, path: KeyPath): number
   /** Evaluates a value. A string that is a single `${{ … }}` keeps the type of its result. */
@@ -292,17 +292,14 @@ function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepEr
   return createVisibleSecretError(path)
 }
 
-/**
- * Evaluates the `message` of a step. Unlike in most keys, its expressions may compute with values that are known only at run
- * time. Throws if the message contains a secret.
- */
+/** Evaluates a step's `message`, which may compute with run-time values. Throws if the message contains a secret. */
 export function readMessage(read: ValueReader, text: Interpolated, actionPath: KeyPath): Value {
   const path = [...actionPath, 'message']
   const requireNoSecret = (message: Value): Value => {
     if (typeof message === 'string' || isKnownOnlyAtRunTime(message)) return message
     throw createVisibleSecretError(path)
   }
-  /** Returns undefined if the text computes with a value that is known only at run time, instead of just inserting that value. */
+  /** Returns undefined if the text needs to compute with a run-time value, as in `facts.port + 1`. */
   const tryToRead = (input: Interpolated): Value | undefined => {
     try {
       return requireNoSecret(read.value(input, path))
@@ -322,7 +319,7 @@ export function readMessage(read: ValueReader, text: Interpolated, actionPath: K
   return tryToRead(text) ?? { join: splitExpressions(text, path).map(readPiece) }
 }
 
-/** Evaluates a map of texts, or one expression that gives such a map. Secrets are allowed. */
+/** Evaluates a map of strings, which may also be given as a single expression. Secrets are allowed. */
 export function readValueMap(
   read: ValueReader,
   input: Interpolated | Record<string, Interpolated>,

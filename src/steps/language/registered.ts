@@ -11,7 +11,7 @@ import type { Data } from './data.ts'
 import type { Scope } from './scope.ts'
 import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
 
-/** Maps each name used with `register` to a function that returns the saved output as seen from a given host. */
+/** Maps each `register` name to a function that returns its value for a given host. */
 export type Results = ReadonlyMap<string, (host: HostName) => Data | Error>
 
 /**
@@ -36,10 +36,7 @@ export function registerForItem(action: ActionSpec, items: readonly string[]): A
   return { ...action, register: { ...action.register, name: nameOutputOfItem(action.register.name, items) } }
 }
 
-/**
- * Adapts the query that reads a command's saved output, so that it reads the output of one loop iteration. The output's name is
- * the query's last argument.
- */
+/** Adapts the query for a command's saved output to one loop iteration. It replaces the output's name, the last argument. */
 export function queryForItem(query: FactRef, items: readonly string[]): FactRef {
   const args = query.args as { readonly [name: string]: Json } & { readonly argv: readonly string[] }
   const argv = args.argv.with(-1, nameOutputOfItem(args.argv.at(-1) ?? '', items))
@@ -56,8 +53,8 @@ export function listRegisteredNames({ register, uses, steps = [] }: StepSpec): r
 }
 
 /**
- * Chooses from which host `reader` gets the output that a step has saved with `register`. If the step runs on a single host, all
- * hosts get that host's output. Otherwise each host gets its own output.
+ * Returns the host whose `register` output the host `reader` sees.
+ * Each host sees its own output, unless the step runs on a single host.
  */
 export const chooseSourceHost = ({ hosts }: StepSpec, reader: HostName): HostName =>
   hosts.length === 1 ? (hosts[0] ?? reader) : reader

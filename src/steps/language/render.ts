@@ -56,7 +56,7 @@ class SecretPlaceholder {
   readonly #value: DeferredValue
   readonly #all: DeferredValue[]
   readonly #comparableIn: string | undefined
-  /** @param comparableIn the path of the template, if the template is allowed to compare this secret with a string */
+  /** @param comparableIn the template's path. Pass it to let the template compare this secret with a string. */
   constructor(all: DeferredValue[], value: DeferredValue, comparableIn?: string) {
     this.#comparableIn = comparableIn
     this.#all = all
@@ -67,8 +67,8 @@ class SecretPlaceholder {
     return placeholder.#mark
   }
   /**
-   * Implements Liquid's `default` filter for a placeholder. For a value known only at run time, we attach the fallback so that it
-   * is applied during the run. A secret is assumed to be non-empty, so it never needs the fallback.
+   * Implements Liquid's `default` filter for a value that is not known yet. The fallback is applied later, during the run.
+   * Secrets ignore the fallback, because they are assumed to be non-empty.
    */
   static withDefault(placeholder: SecretPlaceholder, [given, ...options]: unknown[]): SecretPlaceholder {
     const { reference, value } = placeholder.#value
@@ -108,10 +108,7 @@ class SecretPlaceholder {
   toJSON(): never {
     return this.toString()
   }
-  /**
-   * Liquid calls this to test whether a value is truthy. Every string is truthy in Liquid, so we can answer without knowing the
-   * real value, unless that value might not be a string.
-   */
+  /** Liquid calls this to test whether a value is truthy. Every string is truthy in Liquid, so an unknown string can be tested. */
   valueOf(): this {
     return mayHaveAnyType(this.#value) ? this.toString() : this
   }
@@ -245,14 +242,13 @@ let engine: Liquid | undefined
 function getLiquidEngine(): Liquid {
   if (engine !== undefined) return engine
   const { Liquid, Drop, filters, defaultOperators, toValue } = getLoadedInterpreter('liquid')
-  // Liquid calls a value's own conversion and comparison methods only if the value extends `Drop`. We cannot write
-  // `extends Drop`, because Liquid is loaded lazily.
+  // Liquid calls our conversion and comparison methods only on subclasses of `Drop`.
+  // Liquid is loaded lazily, so we set the prototype here.
   Object.setPrototypeOf(SecretPlaceholder.prototype, Drop.prototype)
   const created = new Liquid({
     strictVariables: true,
     strictFilters: true,
-    // In `empty == secret` or `blank == secret`, Liquid would let the left side do the comparison and bypass our placeholder's
-    // checks. So swap the operands.
+    // Move the secret to the left in `empty == secret`. Liquid asks the left operand to compare, which would bypass our checks.
     operators: mapValues(defaultOperators, (operator, name) => (...operands: unknown[]) => {
       watchOperands(name, operands)
       const [left, right] = operands
@@ -304,10 +300,7 @@ export function renderTemplate(
   variables: DataMap,
   scope: Scope,
   path: KeyPath,
-  /**
-   * Placeholders for the `machine` variables (system details) if the host was not queried. A template can print them, but not
-   * compute with them.
-   */
+  /** Placeholders for the system details of a host that was not queried. A template can only print them. */
   machineStandIns?: { readonly [name: string]: DeferredValue },
 ): Value {
   if (template.includes('\0'))
@@ -351,8 +344,7 @@ export function renderTemplate(
         hosts: /\bhosts\b/.test(template) ? hosts.map(hideSecretsOfHost) : hosts,
         roles,
         vars,
-        // Templates normally cannot compare a secret with a string. We allow it for secrets in the loop's `item`, because
-        // playbooks written for earlier releases do this.
+        // For compatibility with earlier releases, templates may compare a secret in the loop's `item` with a string.
         ...(item !== undefined && { item: hide(item, file) }),
         ...(facts !== undefined && { facts }),
         ...stepVariables,
@@ -409,10 +401,7 @@ function hasSecret(value: Data): boolean {
   return value instanceof DeferredValue || Object.values(value).some(child => hasSecret(child as Data))
 }
 
-/**
- * Removes the `facts:` values that are known only at run time, unless the template mentions them.
- * Unused values then do not prevent the template from being rendered during planning.
- */
+/** Removes the run-time facts that a template does not mention, so that they do not keep it from being rendered during planning. */
 function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
   const isNeeded = ([name, value]: readonly [string, Data]): boolean =>
     !(value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) || template.includes(name)
@@ -421,8 +410,7 @@ function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
 
 function replacePlaceholdersWithSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
   if (secrets.length === 0 || !renderedText.includes('\0')) return renderedText
-  // The template printed each secret as NUL, its index in `secrets`, NUL.
-  // Splitting at NUL therefore gives literal text and indexes in turn.
+  // Each secret was rendered as `\0INDEX\0`. After splitting at NUL, the odd-numbered parts are indexes into `secrets`.
   const values = renderedText.split('\0').map((part, i): Value => {
     const isLiteralText = i % 2 === 0
     if (isLiteralText) return part

@@ -43,8 +43,8 @@ export function replaceAllMatches(
 }
 
 /**
- * Returns the range of text between a start pattern and the next match of an end pattern.
- * If there is no start pattern, the range runs from the start of the text to the last match of the end pattern.
+ * Returns the range of text between a start pattern and an end pattern.
+ * It ends at the first match of the end pattern, or at the last match if there is no start pattern.
  */
 function findRangeBetweenPatterns(
   text: string,

@@ -12,7 +12,7 @@ import { parseWithLargeIntegers } from './largeIntegers.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 import { printValue } from './functionValues.ts'
 
-/** `memberPath` is set if the condition reads only a member of the fact's JSON: ['port'] for `facts.config.port`. */
+/** A reference to a fact that is read during the run. For `facts.config.port`, `memberPath` is ['port']. */
 type RuntimeReference = Extract<Value, { readonly fact: FactRef }> & {
   readonly memberPath?: readonly string[]
 }
@@ -22,7 +22,7 @@ function isRuntimeReference(value: unknown): value is RuntimeReference {
   return typeof pick === 'string' && fact?.fact === LATER_FACT
 }
 
-/** A placeholder is an index between two NULs, which JSON prints in quotes and escaped. */
+/** A placeholder has the form `\0INDEX\0`. The pattern below matches it after JSON encoding. */
 const toPlaceholder = (index: number): string => `\0${index}\0`
 const PLACEHOLDER_IN_JSON = /"\\u0000(\d+)\\u0000"/
 
@@ -40,10 +40,7 @@ function buildJsonTextWithGapsForRuntimeValues(json: Json): Value {
   return { join: textsAndRuntimeValues.filter(part => part !== undefined) }
 }
 
-/**
- * Builds a condition's input values from what the host printed. The host prints each fact's entire value, so for a reference such
- * as `facts.config.port` we select the `port` member here.
- */
+/** Extracts a condition's inputs from the host's output. The host prints whole facts, so `facts.config.port` is looked up here. */
 function pickMembers(planned: Json | undefined, printed: Json, readSecret: ReadSecret): unknown {
   if (planned === MASKED_SECRET) return new DeferredValue(MASKED_SECRET)
   if (isRuntimeReference(planned)) return (planned.memberPath ?? []).reduce(requireMember, printed)
@@ -70,9 +67,8 @@ function requireMember(value: Json, name: string): Json {
 }
 
 /**
- * A host query that evaluates `when` conditions during the run.
- * The host only prints back the values that the conditions use. runbook then evaluates the conditions with those values.
- * A secret travels only as its reference.
+ * A query that evaluates `when` conditions during the run. The host just echoes the input values, and runbook evaluates them.
+ * The values of secrets are never sent to the host.
  */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,
@@ -143,10 +139,7 @@ export function buildSkipCheck(host: HostName, conditions: readonly DeferredCond
   return { fact: conditionFact.name, host, args: { all: conditions }, is: false }
 }
 
-/**
- * Attaches to a step whatever can be evaluated only at run time: its deferred `when` conditions, and the enclosing `forEach` loop
- * if the loop's items are not known yet.
- */
+/** Adds to a step the `when` conditions and the `forEach` loop that cannot be evaluated until run time. */
 export function addRuntimeDecisions(drafted: Step, all: readonly DeferredCondition[], scope: Scope): Step {
   const step = scope.loop ? { ...drafted, loop: scope.loop } : drafted
   const conditions = all.filter(({ when }) => when !== scope.loopFilter)

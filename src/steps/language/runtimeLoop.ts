@@ -44,7 +44,7 @@ export const itemsFact: Fact = {
     try {
       return evaluateItems(expression, filter)
     } catch (error) {
-      // The host has answered, so the mistake is the playbook's.
+      // Report this as an error in the playbook, because the query to the host has succeeded.
       return { problem: error instanceof Error ? error.message : String(error) }
     }
   },
@@ -124,8 +124,8 @@ export function enterRuntimeLoop(
 }
 
 /**
- * Converts a loop's `when` condition to a filter on the whole list, if `item` is the only run-time value that it needs. This
- * saves a round trip to the host for each item. Returns undefined for other conditions.
+ * Converts a loop's `when` condition to a filter on the whole list, which saves a round trip to the host per item.
+ * Returns undefined if the condition needs a secret, or any run-time value besides `item`.
  */
 function toFilter(condition: DeferredCondition | undefined): DeferredCondition | undefined {
   if (!condition || !collectRuntimeFactQueries(condition.seen).every(isItemQuery)) return undefined

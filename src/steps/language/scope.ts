@@ -10,10 +10,7 @@ import type { Data, DataMap } from './data.ts'
 export interface HostText {
   readonly text: string
   readonly isQuoted: boolean
-  /**
-   * True if the value is a number or a hash derived from a host's output. The host influences such a value, but cannot inject
-   * characters through it, so `text` is empty.
-   */
+  /** True for a number or a hash that was computed from a host's output. It cannot inject characters, so `text` is empty. */
   readonly isTextless?: true
 }
 
@@ -42,20 +39,15 @@ export interface Scope {
   readonly pathOf?: (name: string) => KeyPath
   /** The scope of the including file. Set only inside a file that is included with `inherit`. */
   readonly inheritsFrom?: Scope
-  /**
-   * The parameters of the current included file that have no value on this host, because they have no default and none was
-   * inherited.
-   */
+  /** The parameters of the included file that have no value on this host. */
   readonly unsetVars?: readonly string[]
-  /** The `when` conditions on the steps that include this file, if they cannot be evaluated until the host has been queried. */
+  /** `when` conditions around this included file that cannot be evaluated until the host has been queried. */
   readonly open?: readonly string[]
-  /** The `when` conditions on the `uses` steps that include this file, if they cannot be evaluated until the plan is running. */
+  /** `when` conditions around this included file that cannot be evaluated until run time. */
   readonly later?: readonly DeferredCondition[]
-  /**
-   * The enclosing `forEach` loop, if its items are unknown until run time. `loopFilter` is the `when` condition that filters
-   * those items. Both are passed on to included files.
-   */
+  /** The enclosing `forEach` loop, if its items are unknown until run time. It also applies inside included files. */
   readonly loop?: NonNullable<Step['loop']>
+  /** The `when` condition that filters the items of that loop. */
   readonly loopFilter?: string
   /** The playbook path of the current `forEach` item. */
   readonly itemAt?: KeyPath

@@ -3,7 +3,7 @@ import { StepError, type KeyPath } from '../errors.ts'
 import { abbreviateSource } from './data.ts'
 
 const BYTES_PER_ITEM = 8
-/** Larger lists and maps are measured only once, since a value can contain the same list a billion times. */
+/** Sizes above this are cached, because a nested value can refer to the same list a billion times. */
 const MIN_CACHED_BYTES = 10_000
 const sizeCache = new WeakMap<object, number>()
 

@@ -4,9 +4,8 @@ const MAX_SLUG_CHARS = 60
 const HASH_CHARS = 12
 
 /**
- * Converts names to slugs, which are used in step ids and in paths on hosts. A slug keeps only ASCII letters and digits.
- * If dropping the other letters leaves a slug empty or equal to another, a hash of the name is appended.
- * A name without any letter or digit gives ''.
+ * Converts names to ASCII slugs for step ids and paths. A name without any letter or digit gives ''.
+ * A hash is appended if dropping non-ASCII letters would make a slug empty or ambiguous.
  */
 export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, string> {
   const names = [...new Set(allNames)]

@@ -1,8 +1,8 @@
 import type { StackSpec } from '../../playbook/stacks.ts'
 
 /**
- * Lists the user's scripts in the `stacks:` section that need the shell parser, because they may contain a pipe or a command
- * substitution. Only scripts that change something (`beforeRelease`, `dump` and `load`) are considered.
+ * Lists the scripts under `stacks:` that need the shell parser, because they may contain a pipe or a command substitution.
+ * Read-only scripts are ignored.
  */
 export function listStackScriptsToParse(stacks: readonly StackSpec[] = []) {
   const scripts = stacks.flatMap(({ name, beforeRelease = {}, volumes = {} }) => [

@@ -1,6 +1,6 @@
 /**
- * During planning, the start time is a placeholder inside an ordinary string. An operation may handle such a string only if its
- * result will still be right once the run has filled in the time.
+ * Checks string operations on the run's start time. During planning, that time is only a placeholder inside a string, so an
+ * operation is allowed only if it would work for any time.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { listStartTimeFormats, withSampleStartTime } from '../../plan/startTime.ts'
@@ -22,14 +22,17 @@ function withSample(value: unknown, digit: string): unknown {
   return typeof value === 'string' ? withSampleStartTime(value, digit) : value
 }
 
-/** Throws if two different strings may become equal once the start time is filled in. */
+/** Throws if comparing the strings would depend on the run's start time, which is not known yet. */
 export function requireUnequalAtAnyTime(left: unknown, right: unknown): void {
   if (typeof left !== 'string' || typeof right !== 'string' || ![left, right].some(hasStartTime)) return
   const hideDigits = (text: string): string => withSampleStartTime(text, '0').replaceAll(/\d/g, '0')
   if (hideDigits(left) === hideDigits(right)) throw createStartTimeError()
 }
 
-/** Returns the result of an operation. Throws if the lowest or the highest possible digits in the start time would change it. */
+/**
+ * Runs an operation on strings that may contain a placeholder for the run's start time.
+ * Throws if the operation depends on the actual time. We test that by filling in all zeros and all nines.
+ */
 export function computeForAnyStartTime(
   operands: readonly unknown[],
   compute: (operands: readonly unknown[]) => unknown,

@@ -66,9 +66,8 @@ const neverStops = (script: string): boolean =>
   /^\s*set \+e *[;\n]/.test(script) && !/\bset\b.*\s-(?:\w*e|o errexit)/.test(script)
 
 /**
- * A step's `exits` key lists the exit codes that count as success, but it is meant for the script's last command. So make the
- * script fail if it stops before that command. Scripts that use `exit`, `exec`, `trap` or `$?` handle errors themselves, and are
- * skipped.
+ * Makes a script fail if it stops before its last command, because a step's `exits` codes are meant for that command only.
+ * A script that handles errors itself (`exit`, `exec`, `trap` or `$?`) is left unchanged.
  */
 function requireLastCommandToRun(script: string, statements: readonly Statement[]): readonly Insertion[] {
   const last = statements.at(-1)
@@ -80,10 +79,7 @@ function requireLastCommandToRun(script: string, statements: readonly Statement[
   ]
 }
 
-/**
- * A script may end with `COMMAND; echo $?` to save an exit code with `register`. Inserts `set +e` before COMMAND, so that the
- * `echo` is reached even if COMMAND fails.
- */
+/** Lets a script that ends with `COMMAND; echo $?` print the exit code even if COMMAND fails, by inserting `set +e`. */
 function letExitCodeBePrinted(script: string, statements: readonly Statement[]): readonly Insertion[] {
   const [measured, last] = statements.slice(-2)
   if (!measured || !last || !/^echo "?\$\?"?[\s;]*$/.test(script.slice(last.pos, last.end))) return []
@@ -107,8 +103,8 @@ function checkPipes(script: string, report: (problem: string) => void): readonly
 }
 
 /**
- * True if the last `set` of `-e` or `+e` in the text turns error checking off. We look at the script's text, because a command
- * substitution cannot tell at run time whether its parent shell has `-e` on.
+ * True if the script has turned off error checking (`set +e`) before this point.
+ * We read this from the text, because a command substitution cannot query its parent shell's options.
  */
 const followsOptOut = (textBefore: string): boolean =>
   [...textBefore.matchAll(/\bset(?: +[-+]\w+)*? +([-+])(?:[a-z]*e|o errexit)/g)].at(-1)?.[1] === '+'
@@ -134,8 +130,8 @@ function findPlacesToCheck(script: string) {
       const needsFlag = !isOneCommandList(script.slice(start, end)) && !followsOptOut(script.slice(0, start))
       if (needsFlag) substitutionStarts.push(start)
     }
-    // Do not add checks to a background pipeline unless the script calls `wait`, since only `wait` could see the pipeline's exit
-    // code. This also keeps `$!` pointing at the pipeline's last command.
+    // Leave a background pipeline unchanged if the script never calls `wait`. Nothing would see its exit code,
+    // and our checks would change the value of `$!`.
     if (node.type === 'Statement' && node.background && !/\bwait\b/.test(script))
       return forEachChild(node.command, visit)
     if (node.type === 'Pipeline' && node.commands.length > 1 && !isCheckedByScript(node, script))
@@ -158,8 +154,7 @@ function findSpareDescriptors(script: string): SpareDescriptors | undefined {
 }
 
 function enclose({ commands, prefixes }: Pipeline, spare: SpareDescriptors): readonly Insertion[] {
-  // In dash and BusyBox, `time` is an ordinary program and not a keyword. So wrap a leading `time` together with the first
-  // command.
+  // Keep a leading `time` next to its command when we wrap that command. In dash and BusyBox, `time` is a program, not a keyword.
   const time = prefixes.find(({ type }) => type === 'Time')
   return commands.flatMap(({ pos, end }, i): readonly Insertion[] => {
     const [before, after] = encloseInPipeline(i, commands.length, spare)

@@ -1,9 +1,8 @@
 /**
- * Secrets and values known only at run time are placeholders during planning. An expression may pass a placeholder through, but
- * must not compute with it, so every operation checks its operands in this module. `render.ts` enforces the same rule for
- * templates.
- * Comparing a secret is an exception. The comparison is recorded as suspicious (`doubts.ts`), and a `when` condition that
- * contains it is evaluated at run time instead.
+ * Stops expressions from computing with secrets and run-time values, which are only placeholders during planning.
+ * `render.ts` does the same for templates.
+ *
+ * Comparing a secret is allowed, but is reported as a likely mistake. In a `when` condition, it is deferred to run time.
  */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { getProperty } from '../../os/text.ts'
@@ -53,19 +52,13 @@ function requireKnownType(value: unknown): void {
   if (value instanceof DeferredValue && mayHaveAnyType(value)) requireKnown(value)
 }
 
-/**
- * Throws if we cannot tell during planning whether the value is empty. A secret is assumed to be non-empty, so that a playbook
- * can test whether a secret was provided.
- */
+/** Throws if planning cannot tell whether the value is empty. Secrets pass, because they are assumed to be non-empty. */
 function requireKnownIfEmpty(value: unknown): void {
   if (value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) requireKnown(value)
   requireKnownType(value)
 }
 
-/**
- * True if a secret is compared with a string or with a different secret. We assume that such operands are unequal. False for two
- * references to the same secret, where that assumption would certainly be wrong.
- */
+/** True if a secret is compared with a string or with a different secret. Planning assumes that such operands are unequal. */
 function isSecretAndOtherText(left: DeferredValue, right: unknown): boolean {
   return (
     isDeferredSecret(left) &&
@@ -91,7 +84,7 @@ function requireComparable(left: unknown, right: unknown, source: string): void 
     for (const [key, member] of Object.entries(left)) requireComparable(member, right[key], source)
 }
 
-/** Functions that use only the structure of a list or map, so the elements may be values that are not known yet. */
+/** Functions that never look at the elements of a list or map, and so accept unknown elements. */
 const SHAPE_FUNCTIONS = ['size', 'type', 'items', 'entries', 'toMap', 'merge', 'slice', 'sortBy']
 const PASSING_FUNCTIONS = ['dyn', 'text', 'label', 'of', 'hasValue', 'value']
 const ENCODING_FUNCTIONS = ['urlEncode', 'toJson', 'toBase64', 'quote']
@@ -119,7 +112,7 @@ function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown, sou
 }
 
 const ORDERINGS = ['<', '<=', '>', '>=']
-/** Functions that return a string whole, although they may add quotes or wrap it in another value. */
+/** Functions that pass a string through intact, at most quoting or wrapping it. */
 const WRAPPING_FUNCTIONS = [...PASSING_FUNCTIONS, 'quote', 'toYaml']
 
 const readsTextArguments = ({ op, args }: ASTNode): boolean =>
@@ -142,8 +135,8 @@ interface CheckedNode {
 }
 
 /**
- * Matches `x != null ? x : y`, which we allow even if `x` is unknown during planning. The result is then simply `x`. If `x` turns
- * out to be null at run time, the step that uses the result fails.
+ * Matches `x != null ? x : y`. If `x` is unknown during planning, we assume that it is not null.
+ * If that turns out to be wrong, the step fails at run time.
  */
 const PASSES_ON_UNLESS_NULL = /^\s*([\w.]+) *(?:!= *null *\? *\1 *:[^=]*|== *null *\?[^=]*: *\1\s*)$/
 
@@ -163,7 +156,7 @@ export function guardAgainstUnknownValues(node: ASTNode, source: string): void {
       return handle(left, right, ...rest)
     }
   if (!macro?.macroHasProps) return
-  // The `has(a.b.c)` macro walks its property path without calling the handlers that we wrapped above, so check that path here.
+  // `has(a.b.c)` bypasses the checks that we installed above, so check each part of its path here.
   const [{ evaluate }, [root, ...path]] = [macro, macro.macroHasProps.toReversed()]
   macro.evaluate = (evaluator, self, context) => {
     let value = evaluator.run(root, context)

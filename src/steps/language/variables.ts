@@ -118,7 +118,7 @@ class VariableResolver {
     }
   }
 
-  /** Selects the value from this host's variable file. Returns null if the variable is not defined on the host. */
+  /** Looks up a value in the variable file that applies to this host. Returns null if the variable is undefined there. */
   #selectFromVarsFile(value: Json, chain: readonly string[]): Json {
     const choice = getFileChoice(value)
     if (choice === undefined) return value
@@ -144,8 +144,7 @@ class VariableResolver {
   }
 
   #evaluateText(text: string, path: KeyPath, chain: readonly string[]): Data {
-    // Fast path for a reference to a SOPS-encrypted value. A file may have hundreds of these, and evaluating each as an
-    // expression would copy all variables once per secret and host.
+    // Fast path for SOPS references. Evaluating hundreds of them as expressions would copy all variables each time.
     const encrypted = findSopsReference(text)
     if (encrypted !== undefined) return new DeferredValue(encrypted)
     for (const piece of splitExpressions(text, path)) {
