@@ -74,10 +74,7 @@ export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
   return exit(0)
 }
 
-/**
- * @param expectedId if given, the id is checked against this value and saved in a file on the host.
- * Otherwise the id is just read.
- */
+/** @param expectedId omit this to just read the cluster id. If given, the cluster id is verified and saved on the host. */
 function simulateReadingOrSavingClusterId(
   simulation: Simulation,
   host: string,
@@ -93,8 +90,7 @@ function simulateReadingOrSavingClusterId(
   // The file holds the id and the time of saving. Newer clusters have higher ids, so we can use the id as a fake time.
   const savedAtSeconds = id
   files[path] = { content: `${id} ${savedAtSeconds}\n`, mode: '0644' }
-  // Read-only queries must not change the simulation, so they compute the cluster id without storing it. This script may write,
-  // so we store the id and the member list here.
+  // Store the cluster id and the member list now. The queries that compute them are read-only, and could not store them.
   const units = cluster.units.join(' ')
   Object.assign(state, { [getClusterIdKey(units)]: id, [getDataLostKey(units)]: false })
   simulation.shared[getClusterIdKey(units)] = id

@@ -46,7 +46,7 @@ export function applyServiceRequests(lines: string, swarm: SimulatedSwarm, simul
     // When the constraint that ties a service to one node is removed, the running task stays on that node.
     const [task] = old && findPin(old.spec) ? listTasks(old, swarm, simulation) : []
     const firstOn = findPin(spec) ?? swarm.nodes[task?.NodeID ?? '']?.hostname ?? old?.firstOn
-    // An update cannot fail if the service has 0 replicas before or after the update. In that case, treat the service as new.
+    // An update from or to 0 replicas cannot fail, so simulate it as the creation of a new service.
     const hasTasks = [old?.spec, spec].every(one => one?.Mode.Replicated?.Replicas !== 0)
     services[name] = {
       ...updateService(hasTasks ? old : undefined, spec, simulation),

@@ -56,8 +56,8 @@ export function hasExternalObject(
 }
 
 /**
- * True if the network exists. When the simulation models an existing cluster, an administrator may have created networks by hand,
- * so we also assume that every network which a service uses exists.
+ * True if the network exists. A simulation of an existing cluster also trusts any network that a service uses, because an
+ * administrator may have created it by hand.
  */
 function hasNetwork(name: string, swarm: SimulatedSwarm, simulation: Simulation): boolean {
   const isSimulated = listNetworks(swarm).some(({ Name }) => Name === name)

@@ -48,7 +48,7 @@ export function recordReleaseOutcome(
   records[`${release}_${outcome}`] ??= record
 }
 
-/** @param record the entry to add to the stack's release history. Its `text` is the command. */
+/** @param record the entry for the stack's release history, with the command as its `text` */
 export function runBeforeReleaseCommandOnce(
   stack: SimulatedStack,
   commandIndex: string,

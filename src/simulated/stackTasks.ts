@@ -44,9 +44,8 @@ function updateRestartsNoTask(old: SimulatedService, spec: ServiceSpec, simulati
 }
 
 /**
- * Updates a service to `spec`. As on a real swarm, every update resumes a paused rollout, even if the spec is unchanged. The
- * rollout then continues until one of the new tasks exits.
- * A real swarm replaces outdated tasks in any order. We replace the healthy tasks first, which is the worst case.
+ * Simulates a rolling update of a service. As on a real swarm, even an unchanged spec resumes a paused rollout.
+ * A real swarm replaces tasks in any order. We simulate the worst case, and replace the healthy tasks first.
  */
 export function updateService(
   old: SimulatedService | undefined,
@@ -85,8 +84,7 @@ export function listTasks(
   simulation: Simulation,
 ): readonly Task[] {
   const { Placement: { Constraints, MaxReplicas = Infinity } = {}, RestartPolicy } = spec.TaskTemplate
-  // When the simulation models an existing cluster, the real nodes may have labels that were set by hand and that we do not know.
-  // So we ignore a constraint that no simulated node meets.
+  // Real nodes may have labels that we do not know. So when simulating an existing cluster, ignore unsatisfiable constraints.
   const constraints = Constraints?.filter(
     one =>
       !mayHaveHandMadeSetup(simulation) ||

@@ -61,7 +61,7 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
 
 type UndoSnapshots = NonNullable<ReturnType<typeof readSimulatedHostState>['undo']>
 
-/** Before each deployment, runbook saves the service specs for a rollback. This is the saved value for a new stack. */
+/** The service specs that are saved for a rollback when a stack is deployed for the first time. */
 const NO_SERVICES = '{}'
 const ARGS_OF_TASKS_SCRIPT = 3
 
@@ -249,10 +249,7 @@ function readSpecsSavedForUndo({ simulation, host }: Call, undoPath: string): re
   return Object.values(JSON.parse(specsByName) as ServiceSpec[])
 }
 
-/**
- * Simulates the query that reads an earlier deployment of a stack for a rollback. Objects declared as `external` are assumed to
- * exist, so the only secrets and configs that can be missing are the ones that runbook created.
- */
+/** Simulates the query that reads a stack's earlier release for a rollback. `external` secrets and configs are assumed to exist. */
 function describeRetainedRelease({ swarm, args: [name = '', release = ''] }: Call): Exit {
   const stack = readStackState(swarm, name)
   const templates = readRetainedSpecs(stack, release).map(spec => spec.TaskTemplate)
@@ -404,9 +401,8 @@ function updateServices(
 }
 
 /**
- * Simulates a drill's test request to a URL. Every service that publishes the URL's port needs a running task, as do the
- * services that store data in the same stack. If no service publishes the port, we assume a proxy in front and check all
- * services that publish any port.
+ * Simulates a drill's test request to a URL. It needs the services on the URL's port, and the data services of their stack.
+ * If no service publishes the port, we assume a reverse proxy and check all services with published ports.
  */
 export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
   const { hostname, port, protocol } = new URL(url)

@@ -68,9 +68,7 @@ export function letVolumesOutliveTheirTasks(simulation: Simulation): void {
     ensureEngineState(simulation, host).volumes[name] ??= newVolume(bornMs)
 }
 
-/**
- * Returns the files in a volume, provided that a running task of its service has the volume mounted. Otherwise returns undefined.
- */
+/** Returns the files in a volume, or undefined if no running task has the volume mounted. */
 export function openVolumeThroughItsService(
   simulation: Simulation,
   name: string,

@@ -1,4 +1,4 @@
-// The scripts for volumes, on simulated hosts. A volume's data is its files, and a dump lists them as JSON.
+// Simulates the scripts that handle volumes. A simulated dump is a JSON list of the volume's files.
 import type { CommandLine } from '../hosts/commandLine.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
@@ -47,10 +47,7 @@ const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
 const isInUse = ({ simulation, host }: Call, name: string): boolean =>
   listVolumeUses(simulation).some(use => use.host === host && use.name === name)
 
-/**
- * Counts a volume's files, or its database rows, depending on `unit`. Each simulated row is a file, but the initial `setup`
- * file does not count as a row.
- */
+/** Counts the files or database rows in a volume. The simulation stores one file per row, plus a `setup` file. */
 const countIn = (files: object, unit: string): number =>
   Object.keys(files).filter(name => unit === 'files' || name !== 'setup').length
 

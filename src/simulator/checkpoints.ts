@@ -38,8 +38,7 @@ export function createSimulationCheckpoint(
   return {
     calls: remoteCallCount,
     nowMs,
-    // Hosts log each batch of steps ("sequence") under a numbered name. A run that starts from this checkpoint restarts the
-    // numbering, so drop the old logs to avoid name collisions.
+    // Drop the logs of step batches. A run that starts from this checkpoint would reuse their names.
     simulation: JSON.stringify({ ...simulation, hosts: mapValues(simulation.hosts, withoutSequenceLogs) }),
     run: { ...run, steps: new Map(run.steps) },
     observed: { facts: new Map(cache.latest()), refs: freshQueries },

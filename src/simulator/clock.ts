@@ -37,7 +37,7 @@ export function createVirtualClock(startMs: number): VirtualClock & {
   const schedule = (): void => {
     if (scheduled || sleepers.length === 0) return
     scheduled = true
-    // setImmediate fires after all pending promise callbacks, so simulated time advances only when they have all run.
+    // Use setImmediate so that all pending promise callbacks run before simulated time advances.
     setImmediate(wakeNext)
   }
   return {

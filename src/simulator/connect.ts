@@ -178,8 +178,7 @@ export function connectSimulator(
         host.files[path] = { content: before + new TextDecoder().decode(Buffer.concat(parts)), mode }
         return { code: 0, stdout: '', stderr: '' }
       },
-      // Pass `this` rather than a fixed session. If a caller copies the session and overrides `exec`, the override then also sees
-      // the commands that run inside a batch of steps.
+      // Pass `this`, so that a caller who overrides `exec` also sees the commands inside a batch of steps.
       sequence(sequence) {
         return simulateSequence(this, sequence)
       },

@@ -4,8 +4,8 @@ import type { HostName } from '../plan/step.ts'
 import type { Simulation } from './simulation.ts'
 
 /**
- * A group of simulated hosts that is isolated from the original cluster. The group has its own values for the keys of
- * `Simulation.shared` that start with a prefix in `ownKeys`.
+ * A group of simulated hosts that is isolated from the original cluster.
+ * `ownKeys` lists the key prefixes in `Simulation.shared` for which the group keeps separate values.
  */
 type Island = { name: string; ownKeys: string[] }
 

@@ -96,8 +96,7 @@ async function compareWithPreview(
     const ran = faultFreeRun.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
-    // Compare the commands that ran with the plan's prediction. A step predicted as 'depend' may or may not run, so its commands
-    // are compared only if at least one of them ran.
+    // Check that the commands that ran match the plan. A step marked 'depend' is conditional, so it may also have run nothing.
     const runs = forecasts.get(id) === 'run' || (forecasts.get(id) === 'depend' && ran.length > 0)
     const planned = runs ? run.filter(op => !('await' in op || 'ask' in op)).map(showOp) : []
     if (canonicalJson(ran) === canonicalJson(planned)) return []

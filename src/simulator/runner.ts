@@ -8,7 +8,7 @@ import { type SimulatedSession, simulateSequence } from './sequence.ts'
 export interface RunnerChannel {
   readonly writeEvent: (...words: readonly [SequenceEventWord | 'over', ...string[]]) => void
   readonly writeOutput: (text: string) => void
-  /** Is aborted once the channel is closed. */
+  /** An abort signal that fires when the channel closes. */
   readonly closed: AbortSignal
 }
 

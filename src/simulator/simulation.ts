@@ -26,7 +26,7 @@ export interface Simulation {
   shared: { [key: string]: MutableJson }
 }
 
-/** When simulated states are compared, timestamps older than this count only by their order, not by their age. */
+/** When simulated states are compared, the exact age of timestamps older than this is ignored. Only their order matters. */
 export const SETTLED_MS = 60_000
 
 export type MutableJson = null | boolean | number | string | MutableJson[] | { [key: string]: MutableJson }

@@ -76,8 +76,8 @@ export async function createFaultCaseRunner(
           if (!areAllFaultsInjected) return false
           const stateHash = hashIdleState(plan, state)
           const known = outcomes.get(stateHash)
-          // If an earlier test case reached the same state, stop and reuse its outcome. The exception is an earlier case whose
-          // run did not finish: as long as this case can still resume, it might succeed where the earlier case did not.
+          // Reuse the outcome of an earlier test case that reached the same state.
+          // Do not reuse a failure while this case can still resume, because the resume might succeed.
           if (known && (hasRunFinished(known.end) || part === faults.length)) {
             found.known = known
             return true
@@ -91,8 +91,7 @@ export async function createFaultCaseRunner(
       const secrets = new Set([...result.secrets, ...(known?.secrets ?? [])])
       for (const { stateHash, part } of visited)
         if (part === result.part) outcomes.set(stateHash, { end, secrets })
-      // This test case may have skipped the start and the end of the run, because earlier cases already simulated them. A secret
-      // that is loaded in one part could be leaked in another part, so also search across the parts.
+      // Parts of this run were reused from earlier test cases. A secret from one part could leak in another, so check that too.
       const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
       const newSecrets = [...secrets].filter(secret => !faultFreeRun.secrets.has(secret))
       return {

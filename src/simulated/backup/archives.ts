@@ -17,10 +17,7 @@ export interface SwarmState {
   /** The advertise address of the swarm manager on which the backup was made. */
   readonly address: string
   readonly swarm: SimulatedSwarm
-  /**
-   * The creation time of each volume, by name, as runbook recorded it in the swarm. Unlike other simulated timestamps, these
-   * times are part of the swarm's data.
-   */
+  /** The creation time of each volume, by name. These times belong in the backup, because runbook stores them in the swarm. */
   readonly volumeBirths?: { readonly [volume: string]: number | undefined }
 }
 

@@ -74,8 +74,7 @@ export function simulateSwarmRestore(
         }
         for (const [name, home] of Object.entries(swarm.homes ?? {})) {
           const bornMs = state.volumeBirths?.[name]
-          // The time at which runbook recorded the volume's location (`createdMs`) varies between otherwise identical runs. Use
-          // the earliest possible value instead, which is the creation time of the volume.
+          // Reset `createdMs` to the volume's creation time, so that equivalent runs end in identical states.
           if (bornMs !== undefined) Object.assign(home, { bornMs, createdMs: bornMs })
         }
         laterSimulation.shared['swarms'] ??= {}

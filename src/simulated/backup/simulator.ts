@@ -57,8 +57,8 @@ function simulateFileScript(
   const isInFolder = (path: string): boolean => path.startsWith(`${folder}/`)
   switch (scriptName) {
     case 'runbook-backup-part': {
-      // On a real host, the "images restored" marker is a link into a DTR volume, and breaks when the volume is deleted.
-      // The simulated marker holds the volume's name instead, and counts as missing once that volume is gone.
+      // The file that marks images as restored must vanish with DTR's volume, because on a real host it is a link into the volume.
+      // The simulated file holds the volume's name, so check that this volume still exists.
       const { content: volume = '' } = files[`${folder}/${file}.kept`] ?? {}
       if (volume !== '' && !readEngineState(simulation, host).volumes[volume]?.files[folder])
         return exit(0, 'end=1\n')

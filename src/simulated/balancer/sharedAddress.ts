@@ -67,7 +67,9 @@ function simulateKeepalivedActivation(simulation: Simulation, host: string): Exi
   return exit(0)
 }
 
-/** Imitates `ip -o address show` of iproute2 6.1. If the host has no address of the shared IP's family, one is made up in the same subnet. */
+/**
+ * Imitates `ip -o address show` of iproute2 6.1. The host gets a made-up address if its IP version differs from the shared IP's.
+ */
 function simulateIpAddressShow(simulation: Simulation, host: string, sharedIp: string): Exit {
   const { address } = getOsState(simulation, host)
   const isIpv6 = sharedIp.includes(':')

@@ -29,10 +29,7 @@ function generateEncryptedNodeKeyFile(unlockKey: string): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase })
 }
 
-/**
- * With autolock on, the script that runs `--force-new-cluster` needs the decrypted swarm-node.key on stdin. Returns the script's
- * error if that input is missing.
- */
+/** Simulates the error that `--force-new-cluster` recovery reports if a swarm with autolock gets no decrypted node key on stdin. */
 export function refuseEncryptedNodeKey(swarm: SimulatedSwarm, stdin: string | undefined): Exit | undefined {
   return swarm.unlockKey !== undefined && !stdin?.trim()
     ? exit(1, '', 'runbook: the swarm has autolock, and the unlock key does not open swarm-node.key\n')

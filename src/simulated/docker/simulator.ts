@@ -85,8 +85,7 @@ const simulateDockerScript: Simulator = ({ argv, env, stdin }, host, simulation,
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
   if (scriptName === DEBIAN_INSTALL_SCRIPT_NAME)
     return runNested?.({ argv: ['sh', '-c', '', 'runbook-apt', ...args.slice(args.indexOf('--quiet'))], env })
-  // The real scripts choose a package version and add a package repository. A simulated host offers a single version of each
-  // package and accepts any repository.
+  // Simulated hosts offer one version of each package and accept any repository, so these scripts have little to do.
   if (scriptName === VERSION_SCRIPT_NAME) return runNested?.({ argv: args.slice(3), env })
   if (scriptName === APT_SOURCE_SCRIPT_NAME) return simulateAddAptSource(args, host, simulation)
   if (scriptName === DNF_SOURCE_SCRIPT_NAME) return exit(0)

@@ -56,10 +56,7 @@ export function isUcpReachable(simulation: Simulation, url: string): boolean {
   return (findManagersBehindUcpUrl(simulation, url).managers ?? []).length > 0
 }
 
-/**
- * True if the certificate of every manager behind the URL is valid for `ca`. Also true if no manager answers, because that is
- * not a certificate problem.
- */
+/** True if a client that trusts `ca` would get no certificate error from the UCP URL. Unreachable managers are ignored. */
 export function isUcpTrusted(simulation: Simulation, url: string, ca: string): boolean {
   const { balancerName, managers = [] } = findManagersBehindUcpUrl(simulation, url)
   return managers.every(manager => findCaThatVerifiesManager(simulation, manager, balancerName) === ca.trim())

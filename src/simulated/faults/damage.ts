@@ -97,10 +97,7 @@ export function replaceDisk(
     Reflect.deleteProperty(simulation.shared, 'ucp')
 }
 
-/**
- * Moves the IP address or DNS name of the machine `from` to the machine `to`. The old machine keeps its other IP addresses, and
- * gets a new DNS name that nothing refers to.
- */
+/** Moves a machine's IP address or DNS name to another machine. The old machine gets an unused DNS name. */
 export function moveAddress(simulation: Simulation, from: string, to: string): void {
   const [former, present] = [getOsState(simulation, from), getOsState(simulation, to)]
   if (isIpAddress(former.address)) former.privateIp = getIpAddress(simulation, from, 'eth1')

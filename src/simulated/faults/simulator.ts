@@ -56,8 +56,8 @@ export const drillSimulator: Simulator = (line, host, simulation) => {
 }
 
 /**
- * Simulates a user's recovery command that is assumed to work, by reverting the damage of all active faults. As after a real
- * recovery, the hosts still list the faults as active until the drill undoes them.
+ * Simulates a user's own recovery command, which is assumed to repair all damage.
+ * As on real hosts, the faults stay listed as active until the drill undoes them.
  */
 function endEffectsOfFaults(simulation: Simulation): Exit {
   for (const host of Object.keys(simulation.hosts))
@@ -73,10 +73,7 @@ function getHostFaults(simulation: Simulation, host: string): { [id: string]: Si
   return (simulation.hosts[host]?.state['drill'] ?? {}) as unknown as { [id: string]: SimulatedFault }
 }
 
-/**
- * Cache of the simulations in which no drill has injected a fault. For these, we can skip checking every host for expired
- * undo timers on each command.
- */
+/** Simulations without any injected fault. Remembering them saves a scan of all hosts on every command. */
 const hostsKnownToHaveNoFaults = new WeakSet<Simulation['hosts']>()
 
 function undoExpiredFaults(simulation: Simulation): void {
@@ -256,7 +253,7 @@ function removeImagesAndReturnUndoState(simulation: Simulation, host: string, fo
 }
 
 /**
- * Ends a fault on a host that the recovery has removed from the cluster, without restarting the services that the fault stopped.
+ * Ends a fault on a host that is no longer part of the cluster. The services that the fault stopped are not restarted.
  * Returns true if any service stays stopped.
  */
 function keepServicesOffOnLostHost(simulation: Simulation, host: string, fault: SimulatedFault): boolean {
@@ -272,8 +269,7 @@ function keepServicesOffOnLostHost(simulation: Simulation, host: string, fault: 
     case 'lose-data':
       return swarm === null && Object.keys(containers).length === 0
     case 'partition':
-      // The cluster was rebuilt without this host, but Docker kept running on it while its network was cut.
-      // Stop Docker before reconnecting the host.
+      // Stop Docker before reconnecting the host, because the cluster was rebuilt while the host was disconnected.
       if (docker) docker.active = false
       setHostNetworkPartitioned(simulation, host, false)
       recordWhenHostStoppedResponding(simulation, host)
@@ -342,8 +338,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       break
     }
     case 'expire-certificate': {
-      // All simulated managers share one certificate. When a drill expires it on several managers, the first injection saves the
-      // valid expiry date. Later injections save the already expired date, so they have nothing to restore.
+      // Never restore an expired date. The simulated managers share one certificate, so only the first fault saved the valid date.
       if (saved[0] === EXPIRED) break
       const ucp = getSimulatedUcp(simulation)
       if (ucp && typeof saved[0] === 'string') ucp.certificateEnds = saved[0]

@@ -46,8 +46,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
     host => listUpServers(simulation, host, 'registry') !== undefined,
   )
   const balancers = listBalancerHosts(simulation)
-  // NGINX has no health checks, so it may forward a client to any server in its configuration.
-  // Ignore load balancers that clients do not connect to, because a host that is no longer a load balancer may still run HAProxy.
+  // Consider only the load balancers that clients connect to, because a former load balancer may still run HAProxy.
+  // NGINX has no health checks, so it may pick any of its servers.
   const addressed = hosts.filter(host => url.includes(`//${getOsState(simulation, host).address}:`))
   const reached = addressed.length > 0 ? addressed : listBalancersReachableByClients(simulation, balancers)
   const nginxConfigs = reached.flatMap(host => {
@@ -56,8 +56,8 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   })
   const words = new Set(nginxConfigs.join(' ').split(/:\d+\s|[\s[\]]/))
   if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))
-  // At this point, no load balancer that runbook manages is running. If the URL has an IP address, it points to such a balancer,
-  // so no registry is reachable. A DNS name is assumed to point to an external balancer, which reaches every host.
+  // None of runbook's load balancers is running, so a URL with an IP address reaches nothing.
+  // A DNS name is assumed to lead to an external load balancer, which reaches every host.
   if (balancersWithHealthChecks.length === 0) return /\/\/[\d[]/.test(url) ? [] : hosts
   return (addressed.length > 0 ? balancers : reached)
     .filter(balancer => findRunningBalancer(simulation, balancer))

@@ -102,8 +102,8 @@ export function wasRegistryInstalledForCluster(
 }
 
 /**
- * Returns the content of the file whose first line says which playbook installed the registry. That is normally the systemd unit
- * file. If the registry is running without a unit file, it is the registry's configuration file.
+ * Returns the content of the file that records which playbook installed the registry.
+ * This is the systemd unit file, or the configuration file if the unit file is missing.
  */
 export function readDefinitionOfInstalledRegistry(simulation: Simulation, host: string): string | undefined {
   const files = simulation.hosts[host]?.files ?? {}

@@ -46,18 +46,12 @@ export interface EngineState {
       options: { [name: string]: string }
       files: { [path: string]: string }
       bornMs?: number
-      /**
-       * Set if a restore created this volume. Holds the id from that restore and the hash of the restored
-       * files, separated by a space.
-       */
+      /** Set if a restore created this volume. Holds the restore's id and the hash of the restored files, as 'ID HASH'. */
       restoredBy?: string
       isUncounted?: true
     }
   }
-  /**
-   * Simulated time at which a volume on this host was last deleted by hand. A volume that a task creates afterwards gets at
-   * least this creation time.
-   */
+  /** Simulated time of the last manual deletion of a volume on this host. Recreated volumes must not appear older than this. */
   volumeRemovedMs?: number
 }
 
@@ -214,8 +208,8 @@ export function findNodeOfHost(
 }
 
 /**
- * Finds the simulated host with this hostname. A replacement machine may have the same hostname as the old machine. In that case,
- * returns the host that runs the swarm node `node`, or the newer host if `node` is omitted.
+ * Finds the simulated host with this hostname.
+ * If a replacement machine has reused the name, `node` selects between the two machines. The default is the newer machine.
  */
 export function findHostByHostname(
   simulation: Simulation,

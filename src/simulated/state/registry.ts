@@ -25,10 +25,7 @@ export function getFilesLoadedByRegistry(simulation: Simulation, host: string): 
   return runsInContainer && !isEngineUp(simulation, host) ? undefined : loaded
 }
 
-/**
- * The registry's systemd unit copies the registry's files at each start, and systemd deletes the copies when the unit stops.
- * Returns the copy at `path`, if it currently exists.
- */
+/** Returns one of the temporary file copies that systemd gives to the registry. They exist only while the registry is running. */
 export function findCopyOfRunningRegistry(simulation: Simulation, host: string, path: string) {
   if (!path.startsWith(registryPaths.running)) return undefined
   const loaded = Object.entries(getFilesLoadedByRegistry(simulation, host) ?? {})

@@ -19,16 +19,16 @@ export const parseCluster = (name: string, json: string): Cluster => ({
 })
 
 /**
- * Returns a key for the simulated state. In a host's `state`, the value is the id of the cluster that the host's data belongs to.
- * In `simulation.shared`, the value is the highest cluster id assigned so far.
+ * Returns the key under which the simulation stores a service's cluster id.
+ * Each host's `state` holds that host's id, and `simulation.shared` holds the highest id so far.
  */
 export const getClusterIdKey = (units: string): string => `cluster of ${units}`
 /** Returns a key for a simulated host's `state`. The value is true while the service's data is missing because of a fault. */
 export const getDataLostKey = (units: string): string => `data lost of ${units}`
 
 /**
- * Returns a key for `simulation.shared`. The value lists the hosts that were unreachable when the service's `bootstrap` command
- * started the cluster. The service does not wait for these hosts.
+ * Returns the `simulation.shared` key for the hosts that were unreachable when the service was bootstrapped.
+ * The service does not wait for these hosts.
  */
 export const getLeftOutKey = (service: string): string => `left out of ${service}`
 
@@ -72,8 +72,8 @@ export function listServingHosts(simulation: Simulation, cluster: Cluster): read
   const hasQuorum = running.length >= quorum
   const startsWithoutBootstrap = !listDeclaredCommands(cluster).includes('bootstrap')
   if (startsWithoutBootstrap) return hasQuorum ? running : []
-  // The service's cluster exists as soon as one running member has data or has run the `bootstrap` command. The cluster keeps
-  // serving without a quorum if the missing members were stopped cleanly, rather than powered off or disconnected.
+  // The cluster exists once a running member has data or has been bootstrapped.
+  // It needs no quorum as long as all missing members were shut down cleanly.
   const hasRunBootstrap = (host: string) => simulation.hosts[host]?.state[`founder of ${cluster.name}`]
   const isFormed = running.some(host => hasRunBootstrap(host) ?? readStoredId(simulation, host, cluster))
   const leftOut = (simulation.shared[getLeftOutKey(cluster.name)] ?? []) as readonly string[]
@@ -87,10 +87,7 @@ export function readStoredId({ hosts }: Simulation, host: string, cluster: Clust
   return state[getDataLostKey(units)] ? undefined : (state[getClusterIdKey(units)] as number | undefined)
 }
 
-/**
- * Returns the id of the cluster that a member belongs to. A member that is serving but has no data takes the id of its peers. If
- * no peer has data either, the member gets a new id.
- */
+/** Returns a member's cluster id. A member without data takes the id of a peer, or a new id if no peer has one. */
 export function readClusterId(simulation: Simulation, host: string, cluster: Cluster): number | undefined {
   const serving = listServingHosts(simulation, cluster)
   const ownId = readStoredId(simulation, host, cluster)

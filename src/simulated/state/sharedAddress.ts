@@ -26,8 +26,8 @@ function canHoldSharedIp(simulation: Simulation, host: string, ip: string): bool
 }
 
 /**
- * Returns the simulated hosts that currently hold a floating IP address. These are the winner of keepalived's election (VRRP),
- * plus each candidate that is cut off from its peers and so elects itself.
+ * Returns the simulated hosts that hold a floating IP address.
+ * There can be several, because a host that is cut off from the network wins its own keepalived election.
  */
 export function listAddressHolders(simulation: Simulation, ip: string): readonly string[] {
   const candidates = Object.keys(simulation.hosts)

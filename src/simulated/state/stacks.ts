@@ -5,10 +5,7 @@ export interface SimulatedService {
   spec: ServiceSpec
   createdMs?: number
   changedMs?: number
-  /**
-   * After an update has paused halfway: the number of tasks that still run the old spec, and that spec. These tasks have
-   * the highest slot numbers.
-   */
+  /** The tasks that still run the old spec after an update has paused halfway. They have the highest slot numbers. */
   kept?: { spec: ServiceSpec; count: number }
   update?: 'paused' | 'rollback_completed'
   /** After a failed update was rolled back automatically: the spec of the failed update. */
