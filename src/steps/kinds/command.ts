@@ -166,8 +166,8 @@ export function buildCommandCheck(
 
 export const commandKind: StepKind<CommandSpec> = {
   title: 'Run a command',
-  does: 'Runs a command on the host. A script stops at its first error, also inside a pipe, unless it has `set +e`. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
-  care: 'Set `risk:` if the command interrupts a service or is irreversible, and `undo:` to the command that reverts it. Without either key, a command that obviously deletes data (`rm /srv/data`, `userdel`, `mkfs`) counts as irreversible. A command that obviously restarts a service that a cluster depends on (`systemctl restart docker`) runs on one cluster member at a time.',
+  does: 'Runs a command on the host, by default on every apply. To skip it when it is not needed, give it a check under `goal:` or a path under `creates:`. With `onChange`, it runs only after one of the named steps has changed something.',
+  care: 'A script stops at its first error, even inside a pipe; `set +e` turns that off. Set `risk:` if the command interrupts a service or is irreversible, and `undo:` to the command that reverts it. Without either key, a command that obviously deletes data (`rm /srv/data`, `userdel`, `mkfs`) counts as irreversible. A command that obviously restarts a service that a cluster depends on (`systemctl restart docker`) runs on one cluster member at a time.',
   facts: [commandFact],
   draft: draftCommandStep,
   touches: inferSideEffectsOfCommands,

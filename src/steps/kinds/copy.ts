@@ -113,8 +113,8 @@ const simulatePlace: InstantSimulator = (line, host, simulation) => {
 
 export const copyKind: StepKind<CopyFileSpec> = {
   title: 'Copy a file from another host',
-  does: 'Streams a file of any size from the host `from` through the controller, compares the sha256 checksums on both hosts, and then renames it to `path`. It runs on every apply, but sends nothing if `path` has that content already. An interrupted copy continues where it stopped. If the step has several hosts, it leaves the source file itself alone.',
-  care: 'The disk needs room for both the old and the new file. A rollback does not restore the old file. If the source grows during the copy, the new data is not copied. The source host serves one copy at a time. An abandoned copy leaves `.runbook-copy-…` beside `path`.',
+  does: 'Copies a file of any size from the host `from` to `path`, through the controller. The copy is put in place once its sha256 checksum matches the source. The step runs on every apply, but sends nothing if the file is already up to date.',
+  care: 'The disk needs room for both the old and the new file. A rollback does not restore the old file. If the source grows during the copy, the new data is not copied. The source host serves one copy at a time. An interrupted copy continues where it stopped. An abandoned copy leaves `.runbook-copy-…` beside `path`. A step with several hosts never copies the source file onto itself.',
   draft: draftCopyStep,
   touches: ({ touches }) => touches,
   simulate: simulatePlace,

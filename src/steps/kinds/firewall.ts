@@ -197,8 +197,8 @@ const simulateFirewall: InstantSimulator = (line, host, simulation) => {
 
 export const firewallKind: StepKind<FirewallSpec> = {
   title: 'Open ports in the firewall',
-  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. An existing rate limit for the port, such as ufw's `limit`, is kept. A ufw `deny` or `reject` rule for exactly that port is replaced. `runbook rollback` puts back the rules that this step changed, and no others.",
-  care: 'On a host without a firewall the step has nothing to do (RB0923), and is refused if it has `from` (RB1602). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules (RB1603). With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
+  does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on.",
+  care: '`runbook rollback` restores only the rules that this step changed. An existing rate limit for the port is kept, but a ufw `deny` or `reject` rule for exactly that port is replaced. On a host without a firewall the step has nothing to do (RB0923), and is refused if it has `from` (RB1602). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules (RB1603). With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
   facts: [firewallFact, remainingRulesFact],
   draft: draftFirewallStep,
   touches: ({ goal }) => ({

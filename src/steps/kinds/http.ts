@@ -113,8 +113,8 @@ const simulateRequest: InstantSimulator = line => {
 
 export const httpKind: StepKind<HttpSpec> = {
   title: 'Send an HTTP request',
-  does: 'Sends a request in every run, from each host with curl or from the controller, and checks the status of the answer. It follows no redirect. Plans, rehearsals and sandboxes send nothing.',
-  care: 'A rollback cannot undo a request. A POST or PATCH that was already sent is repeated only if an operator confirms it, or if the step has `repeatable: true`.',
+  does: 'Sends an HTTP request in every run, and checks the status code of the response. The request is sent either by each host (with curl) or by the controller.',
+  care: 'Redirects are not followed. Plans, rehearsals and sandboxes send no request. A rollback cannot undo a request. A POST or PATCH that was already sent is repeated only if an operator confirms it, or if the step has `repeatable: true`.',
   draft: draftHttpStep,
   touches: ({ touches }) => touches,
   simulate: simulateRequest,

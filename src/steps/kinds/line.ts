@@ -120,8 +120,8 @@ function readLinePattern(text: string, { read }: HostContext, keyPath: KeyPath):
 
 export const lineKind: StepKind<LineSpec> = {
   title: 'Edit lines of a file',
-  does: 'Ensures that a file contains a given line exactly once. The line replaces the lines that the pattern `match` finds, or only one of them if `occurrence` is set. A text of several lines is enclosed in two marker comments. The edit is made on a copy, which must pass the `validate` command. The file keeps its owner and mode, and `runbook rollback` restores it.',
-  care: "The comments around a multi-line text contain the step's name, so remove the old lines with `state: absent` when you rename the step. Patterns need `grep -P`, which Debian and Red Hat have.",
+  does: 'Ensures that a file contains a given line exactly once. Lines that match the pattern `match` are replaced by it. The edit is made on a copy, which must pass the `validate` command.',
+  care: "The file keeps its owner and mode, and `runbook rollback` restores it. To replace just one of several matching lines, set `occurrence`. A text of several lines is enclosed in two marker comments. They contain the step's name, so remove the old lines with `state: absent` when you rename the step. Patterns need `grep -P`, which Debian and Red Hat have.",
   facts: [lineFact, editedFact],
   draft: draftLineStep,
   forecast: listFileEditWarnings,

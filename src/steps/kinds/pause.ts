@@ -91,8 +91,8 @@ function draftTimedPause(spec: PauseSpec, { read, isProcedure }: HostContext, ke
 
 export const pauseKind: StepKind<PauseSpec> = {
   title: "Wait for an operator's confirmation, or for a set time",
-  does: 'Asks the operator a question, and continues only if the answer is `yes`; `no` fails the step. The question is asked whenever a later step has something to change. With `remember`, it is asked only until somebody has answered `yes`. It is asked in every run if the playbook is a procedure, or the step sets `always` or shows a fact with `after`. Without a terminal, the run stops with exit code 19, and `runbook resume --answer yes` continues it. With `seconds`, the step waits that long instead of asking.',
-  care: 'Changes nothing, except that `remember` stores the answer.',
+  does: 'Asks the operator a question, and fails unless the answer is `yes`. By default, it asks only if a later step has something to change. With `seconds`, the step waits that long instead of asking.',
+  care: 'Changes nothing, except that `remember` stores a `yes` so that later runs do not ask again. With `always`, the question is asked in every run. The same applies in a procedure, and to a question that shows a fact with `after`. Without a terminal, the run stops with exit code 19, and `runbook resume --answer yes` continues it.',
   draft: draftPauseStep,
   touches: () => ({}),
   facts: [answerFact],

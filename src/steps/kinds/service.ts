@@ -143,8 +143,8 @@ const simulateSetBoot: Simulator = (line, _host, _simulation, within) => {
 
 export const serviceKind: StepKind<ServiceSpec> = {
   title: 'Start, stop, restart or reload a systemd unit',
-  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. A started service must stay up for 3 seconds; if it fails, its journal is shown. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something, or in every run of a procedure. `completed` runs a one-shot unit, and fails if the unit fails. Changed unit files are reloaded first.',
-  care: 'Stopping or restarting a unit interrupts its users. If a cluster depends on the unit, the step runs on one cluster member at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
+  does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. The states `restarted` and `reloaded` take effect when a step named under `onChange` has changed something. The state `completed` runs a one-shot unit, which must succeed.',
+  care: 'Stopping or restarting a unit interrupts its users. If a cluster depends on the unit, the step runs on one cluster member at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`. Changed unit files are reloaded first. A started service must stay up for 3 seconds; if it fails, its journal is shown. In a procedure, `restarted` and `reloaded` take effect in every run.',
   draft: draftServiceStep,
   forecast: warnIfUnitWillBeMissing,
   touches: ({ run }) =>

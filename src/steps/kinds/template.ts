@@ -37,7 +37,7 @@ function selectTemplate(spec: TemplateSpec, { read }: HostContext, keyPath: KeyP
 
 export const templateKind: StepKind<TemplateSpec> = {
   title: 'Create a file from a template',
-  does: 'Writes a file on the host from a Liquid template that is stored beside the playbook. An undefined variable is an error. If the template uses facts about the host, they are read first.',
+  does: 'Writes a file on the host from a Liquid template that is stored beside the playbook. An undefined variable is an error. runbook queries the host first if the template uses facts about it.',
   care: 'An existing file is replaced atomically.',
   draft: draftTemplateStep,
   forecast: listFileWriteWarnings,

@@ -229,7 +229,7 @@ const simulateUsers: InstantSimulator = (line, host, simulation) => {
 
 export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
-  does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. The host records the groups and SSH keys that the step adds, and they are removed once the playbook drops them. A new user's primary group defaults to the group with the user's name.",
+  does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. If you later delete a group or key from the step, runbook removes it from the account. A new user's primary group defaults to the group with the user's name.",
   care: 'Removing an account keeps its home folder. Keys and groups that the user had before stay, as do keys and groups that a playbook with `procedure: true` added. To revoke such a key, remove its line from authorized_keys with `line`.',
   facts: [
     userFact,
