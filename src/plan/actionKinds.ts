@@ -48,8 +48,8 @@ export const PASSIVE_STEP_KINDS: readonly string[] = PASSIVE_ACTIONS.map(kind =>
 export const isAssertOrShow = ({ kind }: Step): boolean => kind === 'step.assert' || kind === 'step.show'
 
 /**
- * True if the step has a `when` condition that is evaluated during the run. If such a step did nothing, it is reported as skipped
- * rather than as already done. `assert` and `waitFor` are excluded, because they also do nothing when they pass.
+ * True if a `when` condition can skip the step at run time. Used to report an idle step as "skipped", not as "already done". This
+ * does not work for `assert` and `waitFor`, which are also idle when they pass.
  */
 export const hasLateCondition = (step?: Step): boolean =>
   step?.given !== undefined &&

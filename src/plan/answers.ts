@@ -9,7 +9,7 @@ export const ANSWER_TYPE_NAMES: { readonly [type in AnswerType]: string } = {
   boolean: 'yes or no',
 }
 
-/** Returns undefined if the text is no value of this type. */
+/** Parses the user's answer. Returns undefined if it is not a valid value of this type. */
 export function parseAnswer(text: string, type: AnswerType): AnswerValue | undefined {
   if (type === 'string') return /\p{Cc}/u.test(text) ? undefined : text
   if (type === 'boolean') return /^(y|yes|true|n|no|false)$/i.test(text) ? /^[yt]/i.test(text) : undefined

@@ -55,7 +55,7 @@ export function planDigest(plan: Plan): Digest {
   return planDigestCache.getOrInsertComputed(plan, () => digest(plan))
 }
 
-/** A plan stored by an older version is converted when it is loaded. This makes the converted plan keep its original digest. */
+/** Makes a converted plan keep the digest of the original plan, such as a plan that an older version of runbook stored. */
 export function withDigestOf(stored: Plan, upgraded: Plan): Plan {
   planDigestCache.set(upgraded, planDigest(stored))
   return upgraded

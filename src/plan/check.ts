@@ -16,7 +16,7 @@ export function matchesSubset(expected: Json, actual: Json | undefined): boolean
   return true
 }
 
-/** True if `actual` has a value that conflicts with `expected`. Unlike in `matchesSubset`, a missing member is not a conflict. */
+/** True if `actual` has a value that conflicts with `expected`. A missing property is not a conflict. */
 export function contradictsExpectedJson(expected: Json, actual: Json | undefined): boolean {
   if (actual === undefined) return false
   if (!isObject(expected) || !isObject(actual)) return !matchesSubset(expected, actual)

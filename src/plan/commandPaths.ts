@@ -157,7 +157,7 @@ export function mayChangeReachPath(
 ): boolean {
   const changesItOrParentFolder = isInFolder(checkedPath, changedPath)
   if (changesItOrParentFolder) return true
-  // When a check expects a path to be absent, a file inside it counts too. Writing that file could create the path as a folder.
+  // Writing a file may create its parent folders, which would break a check that such a folder is absent.
   const mayCreateItAsFolder = !isExpectedToExist && isInFolder(changedPath, checkedPath)
   return mayCreateItAsFolder
 }

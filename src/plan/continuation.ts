@@ -8,8 +8,8 @@ export interface ContinuationOf<StepId, Json> {
   readonly finished: readonly StepId[]
   /** The name of a finished step or group from which the user has asked to run again. */
   readonly repeatsFrom?: string
-  /** The results of the queries under the playbook's `facts:`. They keep the values that the original run has read. */
+  /** The values that the original run read for the playbook's `facts:` section. They are reused, not read again. */
   readonly answers: { readonly [factKey: string]: Json }
-  /** The lists that loops have read, as JSON. */
+  /** The items of each loop, as JSON, as the original run read them. */
   readonly lists?: { readonly [listKey: string]: string }
 }

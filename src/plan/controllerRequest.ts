@@ -8,7 +8,7 @@ export interface ControllerRequest<Value, Command> {
     readonly url: Value
     readonly headers: { readonly [name: string]: Value }
     readonly body?: Value
-    /** The statuses that mean success. If there are none, each from 200 to 299 does. */
+    /** The HTTP statuses that mean success. If empty, any 2xx status does. */
     readonly statuses: readonly number[]
     /** True if the response body is a secret. It is then never shown, even if the request fails. */
     readonly hidesAnswer?: true

@@ -7,7 +7,7 @@ import type { AnswerType } from './answers.ts'
  * - tabletop: people decide and take notes, and no host is contacted.
  * - readiness: hosts are only checked for whether the drill could start.
  * - rehearse: the drill runs on simulated hosts.
- * - isolated: the drill runs on spare hosts. Stored drills may also have it without any, and then ran as in live.
+ * - isolated: the drill runs on spare hosts. A stored drill with this mode but no spare hosts ran on the real cluster.
  * - live: the drill runs on the real cluster.
  */
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const

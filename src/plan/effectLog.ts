@@ -28,7 +28,7 @@ export class EffectLog {
     }
   }
 
-  /** Lists the changes from index `start` on. If `path` is given, changes that cannot affect that file may be omitted. */
+  /** Lists the changes from index `start` on. Passing `path` is an optimization that may skip changes to unrelated files. */
   listFrom(start: number, path: string | undefined): readonly Effects[] {
     // Using the path index requires a sort, which pays off only if the index filters out most of the changes.
     if (path === undefined || 2 * this.#general.length > this.length) return this.#effects.slice(start)

@@ -14,7 +14,8 @@ export class EncodingError extends Error {
 }
 
 /**
- * Decodes UTF-8, or what a byte order mark names. UTF-16 also gets LF line ends, because Windows' shell writes it with CRLF.
+ * Decodes a text file as UTF-8, or as UTF-16 if it has that byte order mark. UTF-16 files come from Windows' shell, so their CRLF
+ * is converted to LF.
  * @param subject names the file in the error, as in "file 'vars.yml'"
  * @throws EncodingError, which never quotes the text
  */
@@ -53,7 +54,7 @@ export function toUtf8(content: Uint8Array): Buffer {
   return typeof text === 'string' ? Buffer.from(text) : Buffer.from(content)
 }
 
-/** Returns the file's text if its sha256 still matches, either as it is or after conversion to UTF-8. */
+/** Returns a file's text, or undefined if the file has changed. The expected hash may be of the raw bytes or of their UTF-8 form. */
 export function decodeIfDigestMatches(content: Buffer, expectedSha256: Digest): string | undefined {
   return [content, toUtf8(content)].find(bytes => sha256Hex(bytes) === expectedSha256)?.toString()
 }

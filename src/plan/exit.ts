@@ -1,6 +1,6 @@
-/** Present if a command left no exit code, but the host has confirmed that the command is no longer running. */
+/** Describes a command that has ended without leaving an exit code, as confirmed by the host. */
 export interface Gone {
-  /** Set if the command's child processes have ended too, as after a reboot. The value is the host's uptime, or 0 if unknown. */
+  /** The host's uptime, or 0 if unknown. Set only if the command's child processes have ended too, as after a reboot. */
   readonly upSeconds?: number
 }
 
@@ -16,7 +16,7 @@ export interface Exit {
   /** True if the user aborted the command. It was killed, so it has no exit code. */
   readonly aborted?: true
   readonly gone?: Gone
-  /** True if the command was already aborted when runbook began to wait for it. An earlier run may have aborted it. */
+  /** True if the command had been aborted before we started to wait for it, possibly by an earlier run. */
   readonly atOnce?: true
   /** True if runbook stopped waiting for a command that was still running long after its timeout. */
   readonly atWork?: true

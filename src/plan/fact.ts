@@ -16,7 +16,7 @@ export type Probe = Command & {
   readonly needsLoginKeys?: true
   /** A command that blocks until the host's state may have changed, so that polling need not wait for its interval. */
   readonly wake?: readonly string[]
-  /** True if the `wake` command does not notice every change. The query is then still polled at the normal interval. */
+  /** True if the `wake` command can miss changes, so that we must keep polling at the normal interval. */
   readonly isWakePartial?: true
 }
 
@@ -46,12 +46,12 @@ export interface Fact<Answer extends Json = Json> {
   /** True if each query consumes a resource on the host, such as a login session. Polling then uses growing intervals. */
   readonly costly?: true
   /**
-   * Set for a query that needs its whole timeout to detect that its target does not respond. `runbook repair` makes several plans
-   * in a row, so it caches a "no response" result instead of waiting again.
+   * Set if the query is slow when its target is down, because it waits for a timeout. `runbook repair` then caches the "no
+   * response" result, so that its later plans do not wait again.
    */
   readonly silence?: {
     isShownBy(answer: Answer, args: Json | undefined): boolean
-    /** True if the step's own command repeats the test and refuses on a response, so a cached "no response" is safe to use. */
+    /** True if a stale "no response" result is harmless, because the step's command tests the target again before it acts. */
     readonly isCheckedByCommand?: true
   }
   /** For each field of the query's result, a shell command that extracts it. Shown to operators who run a plan by hand. */
@@ -63,8 +63,8 @@ export interface Fact<Answer extends Json = Json> {
   /** Explains to the user why the host has not reached the awaited state yet, or what to do about it. */
   reason?(answer: Answer | null, host: HostName): string | undefined
   /**
-   * True if a failed `waitFor` step shows the command's raw output. The output is kept out of the parsed answer, because answers
-   * are stored in plans.
+   * True if a failed `waitFor` step should print the command's raw output. That output cannot be part of the answer, because
+   * answers are stored in plans.
    */
   readonly showsOutput?: true
   /**
@@ -73,36 +73,29 @@ export interface Fact<Answer extends Json = Json> {
    */
   findDeadEnd?(check: Check, facts: Facts, hosts: readonly HostName[]): string | undefined
   /**
-   * True if this answer comes from a setting, and so will not change to the expected value until a command changes it. The step
-   * then runs its commands right away, instead of first waiting for the check to pass.
+   * True if waiting for the expected value is pointless, because the answer reflects a setting that only a command can change.
+   * The step then runs its commands right away.
    */
   isSettled?(answer: Answer | null, expected: Json): boolean
   /** Lists the extra queries that `findDeadEnd` needs. They are sent periodically during a long wait. */
   listCauseQueries?(hosts: readonly HostName[]): readonly FactRef[]
-  /**
-   * True if this query detects a background process that a step may have left running, and that will end by itself. A resumed
-   * step waits for that process before it counts as done.
-   */
+  /** True if this query detects background work from an interrupted step. On resume, the step waits for that work to end. */
   readonly showsWork?: true
   /**
-   * True if a step's final wait for this query is what proves that the step succeeded. A resumed step then repeats that wait,
-   * even if the host already appears to be in the desired state.
+   * True if this query is the proof that a step succeeded. A resumed step always waits for it again, even if the host already
+   * looks correct.
    */
   readonly verifiesStepSuccess?: true
-  /**
-   * True if the answer can be out of date for some seconds after a change elsewhere. A step then waits briefly for a failing
-   * precondition on this query, instead of failing at once.
-   */
+  /** True if the answer can lag a few seconds behind a change. A precondition that uses this query is retried briefly. */
   readonly lags?: true
   /**
-   * Set if we had to guess the format of the command's output, and neither data nor a quorum depends on the answer. If a step's
-   * commands succeed and only checks of this kind fail afterwards, the step prints this warning and counts as done.
+   * Makes a failure of this check a mere warning, with this text, provided that the step's commands succeeded. Use it where we
+   * had to guess a command's output format. Never use it if data or a quorum depends on the answer.
    */
   readonly warningIfUnmet?: string
   /**
-   * Redacts an answer before it is stored in a saved plan. Removes the content of a host's file, and any digest from which that
-   * content could be guessed. A value that one of the plan's checks expects must be kept, so that the check's result stays the
-   * same.
+   * Redacts an answer before it is stored in a saved plan. Removes file content, and any digest that would help to guess it. The
+   * values in `expected` must be kept, so that the plan's checks give the same results.
    */
   conceal?(answer: Answer, expected: readonly Json[]): Json
   probe(args: Json | undefined): Probe
@@ -112,9 +105,9 @@ export interface Fact<Answer extends Json = Json> {
    */
   combineQueryArgs?(allArgs: readonly Json[]): readonly Json[]
   /**
-   * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,
-   * which hides secrets. A secret that has been cut in half would no longer be recognized.
-   * A parser of a file that runbook has stored calls `report` if the file is bad.
+   * Parses the command's output.
+   * @param masked hides secrets. Call it before shortening the output, because a truncated secret is no longer recognized.
+   * @param report call this if the output is a damaged file that runbook stored earlier
    */
   parse(
     exit: Exit,
@@ -138,7 +131,7 @@ export type Facts = ReadonlyMap<string, Json>
 
 /**
  * True in the first planning pass, before any host has answered. That pass only collects the queries and secrets that will be
- * needed, so a planner should assume the case that needs the most of them.
+ * needed, so a planner should request everything that it might use.
  */
 export function isBeforeFirstQuery(facts: Facts): boolean {
   return facts.size === 0
@@ -184,5 +177,5 @@ export function factKey({ fact, host, args }: FactRef): string {
   return key
 }
 
-/** Caches the keys, because they are needed very often. A Map lookup is faster with the same string instance than with a copy. */
+/** Caches query keys, which are needed very often. Reusing the same string instance also speeds up Map lookups. */
 const lastKeyByArgs = new WeakMap<object, Pick<FactRef, 'fact' | 'host'> & { json: string; key: string }>()

@@ -3,7 +3,7 @@ import type { Command, Step, StepId } from './step.ts'
 import { readsRegisteredOutput } from './wrapped.ts'
 
 /**
- * True if a failed `assert` step is bound to fail again on a resume, because none of the values that it tests would be refreshed.
+ * True if resuming cannot help a failed `assert` step, because the step would test the same values again.
  * @param repeated the steps that the resume runs again
  */
 export function wouldAssertFailAgain(step: Step, repeated: readonly StepId[] = []): boolean {

@@ -6,7 +6,7 @@ import { stepIdWithoutHost } from './stepId.ts'
 import { createExcludedHostDependencyFinder } from './without.ts'
 import { getTemplateId } from './itemValues.ts'
 
-/** Identifies the same work on all hosts. The items of a loop count as its template, since each host has its own list. */
+/** Returns an id that is the same for this step on every host. A loop's item is left out, since each host has its own items. */
 export const getWork = (step: Step): string =>
   stepIdWithoutHost(step.isItem ? { ...step, id: getTemplateId(step.id) } : step)
 
@@ -29,10 +29,10 @@ export class FailedHosts {
 
 /**
  * Returns the playbook steps that can still run after some hosts have failed.
- * A step that needs a failed host is postponed to the next run, and so are the steps that depend on it.
- * Exception: if the postponed step also runs on a healthy host, the steps that depend on it go ahead.
- * Built-in steps are always postponed, because each relies on all earlier steps.
- * A rollback goes on with all steps of the other hosts.
+ * - A step that needs a failed host is postponed to the next run.
+ * - Steps that depend on it are postponed too, unless the same step also runs on a healthy host.
+ * - Built-in steps are always postponed, because each relies on all earlier steps.
+ * - In a rollback, every step on a healthy host can run.
  */
 export function listContinuableSteps(
   plan: Plan,

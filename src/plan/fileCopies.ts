@@ -1,7 +1,7 @@
-/** The only folder of the controller that a playbook's steps can write to, relative to the working directory. */
+/** The only local folder that a playbook's steps can write to, relative to the working directory. */
 export const DOWNLOADS_DIR = '.runbook/downloads'
 
-/** Simulated hosts recognize the script that reads a file for a copy by this name. */
+/** The name of the script that reads a file in order to copy it. Simulated hosts recognize the script by this name. */
 export const READ_FILE_SCRIPT_NAME = 'runbook-read-file'
 
 /** True for an absolute path without `.`, `..`, empty names or control characters. */

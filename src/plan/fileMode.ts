@@ -10,7 +10,7 @@ export function formatModeForHost({ mode, oldMode }: FileMode): string {
   return oldMode === undefined ? mode : `${oldMode}:${mode}`
 }
 
-/** True if the mode grants nothing to other users than the owner and the group. */
+/** True if a file mode grants no permissions to "others", as in 0640. */
 export function isClosedToOthers(mode: string): boolean {
   return mode.endsWith('0')
 }

@@ -17,8 +17,8 @@ export interface StoredFinding<Code extends string = string> {
   readonly candidates?: readonly string[]
   /** The volume or query that the problem concerns, and its host. An `accept:` entry in the playbook can be limited to these. */
   readonly data?: { readonly volume?: string; readonly query?: string; readonly host: string }
-  /** Set if a recent backup exists, which keeps this message from being an error. The value is the backup's name. */
+  /** The name of a recent backup, if that backup is the only reason why this problem is not an error. */
   readonly reliesOnBackup?: string
-  /** Set on a warning that puts the cluster at risk. `runbook apply` would usually report the same problem as an error. */
+  /** True for a warning about a risk to the cluster. In `runbook apply`, the same problem is usually an error. */
   readonly isRisk?: true
 }

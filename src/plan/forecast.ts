@@ -100,8 +100,8 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
 }
 
 /**
- * Forgets the expected result of each check whose arguments are known only at run time, since the result depends on them.
- * Exception: if the thing that the step sets up is expected to be missing, that expectation is kept.
+ * Marks checks as unpredictable if their arguments are known only at run time. A check of something that does not exist yet stays
+ * predictable, because it fails with any arguments.
  */
 function dropForecastsThatDependOnRuntimeValues(step: Step, expectedFacts: Map<string, Json>): void {
   const failsWhateverTheValue = (check: Check): boolean => expectedFacts.get(factKey(check)) === NOT_THERE
@@ -120,14 +120,14 @@ function containsRuntimeValue(value: Json | undefined): boolean {
 class EffectTracker {
   readonly #effectsByHost = new Map<HostName, EffectLog>()
   /**
-   * For each host query: how many of the host's changes came before the last step that checks this query.
-   * That step leaves the result in a known state, so only the changes after it still matter.
+   * For each host query: the index of the first change that can still affect the answer. Earlier changes do not matter, because a
+   * step has verified the answer since then.
    */
   readonly #changeCountWhenVerified = new Map<string, number>()
 
   /**
-   * Updates `expectedFacts` with what earlier steps will do to the things that `step` checks.
-   * Returns the earlier steps that might change those things in a way that cannot be predicted.
+   * Predicts how earlier steps affect this step's checks, and writes the results to `expectedFacts`. Returns the earlier steps
+   * whose effect cannot be predicted.
    */
   applyEarlierEffects(step: Step, expectedFacts: Map<string, Json>): readonly StepId[] {
     if (!isPlaybookAction(step)) return []
@@ -154,8 +154,7 @@ class EffectTracker {
   add(step: Step, isActive: boolean): void {
     for (const [host, effects] of isActive ? computeEffects(step) : [])
       this.#effectsByHost.getOrInsertComputed(host, () => new EffectLog()).add(effects)
-    // Once this step has run, its checks pass, whatever earlier steps did to the host.
-    // Remember how many changes came so far, so that they are skipped when another step has the same check.
+    // After this step, its checks are known to pass. So later steps with the same checks can ignore all changes made so far.
     for (const check of step.goal)
       this.#changeCountWhenVerified.set(factKey(check), this.#effectsByHost.get(check.host)?.length ?? 0)
   }
@@ -209,15 +208,14 @@ function forecastBySkipConditions(
 ): StepForecast['will'] {
   const { onlyFor: skipConditions } = step
   if (skipConditions === undefined) return 'run'
-  // A step is skipped if its skip conditions pass, just as it is if its `goal` checks pass. So treat the conditions as the goal,
-  // and reuse the code that predicts whether a goal is met.
+  // Skip conditions work like `goal` checks: if they pass, the step does nothing. So predict them with the same code.
   const withConditionsAsGoal: Step = { ...step, kind: 'step.command', goal: skipConditions }
   const stepsWithUnknownEffect = effectTracker.applyEarlierEffects(withConditionsAsGoal, expectedFacts)
   const { will } = forecastIfStepHasWork(withConditionsAsGoal, expectedFacts, partlyKnownKeys)
   return will === BE_SKIPPED && stepsWithUnknownEffect.length > 0 ? BE_DECIDED_AT_RUN_TIME : will
 }
 
-/** Forecasts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
+/** Predicts whether a step has anything to do, and lists its checks that are known to fail. */
 function forecastIfStepHasWork(
   step: Step,
   expectedFacts: Facts,

@@ -8,7 +8,7 @@ export const MAX_ANSWER_BYTES = 1024 * 1024
 /** Maximum number of characters of an unexpected HTTP response that an error message shows. */
 export const MAX_SHOWN_CHARS = 2000
 
-/** How a request has failed. Only after `notSent` is it certain that the server has not acted. */
+/** Exit codes of a failed HTTP request. Only `notSent` guarantees that the request had no effect. */
 export const REQUEST_EXITS = { unknown: 1, notSent: 75 } as const
 
 /** True for a request that is not safe to repeat, such as a POST. */
@@ -28,7 +28,7 @@ export function isHttpUrl(text: string): boolean {
   return /^https?:\/\/[^\s/?#@\\]+(?:[/?#]\S*)?$/.test(text) && URL.canParse(text)
 }
 
-/** True if the URL's server part comes from a secret. The path is then treated as secret too, as for a webhook URL. */
+/** True if a URL starts with a secret, as a webhook URL does. The whole URL is then treated as secret. */
 export function beginsWithSecret(url: Value): boolean {
   if (typeof url === 'string') return false
   return 'join' in url ? beginsWithSecret(url.join[0] ?? '') : 'secret' in url

@@ -13,12 +13,12 @@ import type { Check, Json, Step } from './step.ts'
 export type Influence = 'none' | 'may' | 'makes' | 'breaks'
 
 /**
- * Returns a function that forecasts whether a step's changes alter the result of a check that a later step makes on the same host.
- * The check is examined only once, because it is compared with every earlier step.
+ * Returns a function that predicts how an earlier step on the same host affects `check`. The check is analysed once up front,
+ * because the function is called for every earlier step.
  */
 export function createEffectForecaster(check: Check, laterStep: Step): (effects: Effects) => Influence {
-  // Ignore a check for a pending `onChange` step, because other code forecasts its result.
-  // Ignore a precondition too: it can stop a step, but never makes a step necessary.
+  // Two kinds of check need no prediction here. Pending `onChange` steps are predicted elsewhere. A precondition can stop a step,
+  // but never makes a step necessary.
   if (check.fact === PENDING_MARKERS_FACT || laterStep.requires.some(({ fact }) => fact === check.fact))
     return () => 'none'
   const argv = getMember(check.args, 'argv')
@@ -59,8 +59,8 @@ function mayChangeCommandResult(
   const changedPaths = [...paths, ...knownPathStates.map(({ path }) => path)]
   if (accessed.reads.some(path => changedPaths.some(other => pathsOverlap(path, other)))) return true
   if (touches?.programs === undefined) return false
-  // The earlier step starts programs, which could write to almost any file.
-  // Assume that they leave alone the files that the later step writes itself.
+  // The earlier step starts programs, which could write to almost any file. We assume that they do not touch the later step's own
+  // output files.
   const ownFiles = touches.commands
     ? []
     : listStepCommands(laterStep).flatMap(command => findAccessedPaths(command.argv)?.writes ?? [])
@@ -81,12 +81,12 @@ function mayStepChangeCheckedFile(
   if (startsOrStopsPrograms && isVolatile(path)) return true
   const runsArbitraryCommand = unanalyzedCommandText !== ''
   if (!runsArbitraryCommand) return false
-  // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
+  // An arbitrary command might delete any file, so it can always break a check that a file exists.
   const wouldDeletionBreakCheck = onlyAsksForExistence(check)
   return wouldDeletionBreakCheck || commandMayTouchPath(unanalyzedCommandText, path, isExpectedToExist)
 }
 
-/** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
+/** True if the step may affect a check that is not about a file, such as a check of a service, package, account or port. */
 function mayChangeSetting(
   { step, touches, knownPathStates, writtenPaths, unanalyzedCommandText }: Effects,
   check: Check,
@@ -134,7 +134,7 @@ function compareResult(result: Effects['knownPathStates'][number], path: string,
     return isWanted && getMember(check.args, 'state') !== 'absent' ? 'breaks' : 'makes'
   }
   if (path !== result.path) {
-    // Files below a changed symlink, an extracted archive or a git checkout have unknown content.
+    // We cannot predict the files inside a changed symlink, an extracted archive or a git checkout.
     const hidesContent = result.is === 'same' || getMember(result.is, 'target') !== undefined
     if (hidesContent && isInFolder(path, result.path)) return 'may'
     if (!isInFolder(result.path, path)) return 'none'
@@ -142,12 +142,12 @@ function compareResult(result: Effects['knownPathStates'][number], path: string,
   }
   if (!isWanted) return 'breaks'
   if (asksExistence) return 'makes'
-  // Assume that an edit of a file leaves intact the lines that another step checks. Validation rejects edits that conflict.
+  // Assume that two steps that edit the same file do not undo each other's lines. Validation rejects conflicting edits.
   if (getMember(check.args, 'text') !== undefined) return result.is === 'same' ? 'none' : 'may'
   if (result.is === 'same' || check.is === 'same') return 'may'
   const verdicts = Object.entries(check.is as { readonly [name: string]: Json }).map(([name, wanted]) => {
     const value = getMember(result.is, name)
-    // The field `same` says whether a file matches a secret. Secrets are not read during planning, so the result is uncertain.
+    // The field `same` compares a file with a secret. We cannot predict that result, because planning reads no secrets.
     return value === undefined || name === 'same' ? 'may' : value === wanted ? 'makes' : 'breaks'
   })
   return verdicts.includes('breaks') ? 'breaks' : verdicts.includes('may') ? 'may' : 'makes'

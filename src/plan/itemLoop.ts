@@ -1,13 +1,16 @@
-/** A loop over a list that is read during the run. A plan has its body once, as *templates*; `listedItems.ts` copies them for each item. */
+/**
+ * A loop whose items are not known until the run. The plan contains the loop's steps once, as "templates". The run then copies
+ * the templates for each item.
+ */
 export interface ItemLoop<Query, Check> {
-  /** The same in all steps of the body. */
+  /** The loop's id, which all steps of the loop share. */
   readonly id: string
-  /** The list as the playbook has it, for display. */
+  /** The expression for the loop's items as written in the playbook, for display. */
   readonly over: string
   readonly list: Query
-  /** If this check passes, the list is not read and counts as empty. */
+  /** If this check passes, the loop is skipped without reading its items. */
   readonly skipIf?: Check
   readonly maxItems: number
-  /** True if a continued run begins the loop anew, instead of keeping its list and its finished items. */
+  /** True to restart the loop when a run is continued. By default, the loop keeps its items and skips the finished items. */
   readonly repeats?: true
 }

@@ -19,7 +19,7 @@ export interface KindDoc {
   readonly permanent?: true
   /** True if the step's standard output is a result that the user must see. The summary of the run repeats it. */
   readonly printsResult?: true
-  /** References for the page: public URLs, or titles of documents that have none. */
+  /** Sources to cite on the help page: URLs, or document titles if there is no public URL. */
   readonly sources?: readonly string[]
 }
 
@@ -28,7 +28,7 @@ export interface StepDescriber {
   interruption(step: Step): string | undefined
   isPermanent(step: Step): boolean
   isRemoval(step: Step): boolean
-  /** True if the step is part of the departure of a member that `summarize` names. */
+  /** True if the step helps to remove a cluster member whose removal is mentioned in the plan's summary. */
   removesMember(step: Step): boolean
   /** Says in a few sentences what the plan changes, such as '5 replicas become 3: d4 and d5 leave.' May be empty. */
   summarize(plan: Plan, facts: Facts, overview?: ClusterOverview): string

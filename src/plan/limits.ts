@@ -23,7 +23,10 @@ export type Validity = {
   readonly expires: string
 }
 
-/** True in the last third of a lifetime, but at most in its last 30 days. So a short-lived certificate is fine while it is new. */
+/**
+ * True if a certificate or licence expires soon, which normally means within 30 days. For a short-lived certificate, "soon" is
+ * the last third of its lifetime, so that a new certificate causes no warning.
+ */
 export function isEndingSoon({ starts, expires }: Validity, nowMs: number): boolean {
   const endMs = Date.parse(expires)
   const lifetimeMs = starts === undefined ? Infinity : Math.max(0, endMs - Date.parse(starts))

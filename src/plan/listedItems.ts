@@ -1,4 +1,7 @@
-/** Turns the templates of a loop into one step for each item, once a run has read the list. Pure, so a resume gets the same steps. */
+/**
+ * Expands a loop into separate steps for each item, once the run has read the items. The expansion is deterministic, so a resumed
+ * run gets the same steps.
+ */
 import { canonicalJson, digest, sha256Hex, withDigestOf } from './canonical.ts'
 import { joinFirstNames } from './collections.ts'
 import {
@@ -11,13 +14,13 @@ import {
 } from './itemValues.ts'
 import type { Json, Plan, Step, StepId } from './step.ts'
 
-/** The items that a run has read, by the id of each template. */
+/** The items of each loop, keyed by the ids of the loop's template steps. */
 export type Lists = ReadonlyMap<StepId, readonly Json[]>
 
 const MAX_TITLE_CHARS = 200
 const keyCache = new WeakMap<readonly Json[], readonly string[]>()
 
-/** Returns the part of its steps' ids that names each item. It depends on the item's content, so it outlasts an edit of the list. */
+/** Returns a step id suffix for each loop item. The suffix depends on the item's content, so it survives edits to the list. */
 export function listItemKeys(items: readonly Json[]): readonly string[] {
   return keyCache.getOrInsertComputed(items, () => {
     const counts = new Map<string, number>()
@@ -38,14 +41,14 @@ export function listItemKeys(items: readonly Json[]): readonly string[] {
 export const listItemIds = (templates: readonly StepId[], items: readonly Json[]): readonly StepId[] =>
   listItemKeys(items).flatMap(key => templates.map(id => id + ITEM_ID_SEPARATOR + key))
 
-/** Identifies a list across the plans of `resume --edited`. */
+/** Returns a key for a loop's list of items that stays the same after `runbook resume --edited`. */
 export const getListKey = ({ loop }: Step): string => digest([loop?.id ?? '', loop?.list ?? null])
 
-/** Lists the templates that are in the same loop as this one, on its host. */
+/** Lists the steps in the body of this step's loop, on the same host. */
 export const listBody = ({ steps }: Plan, { loop, host }: Step): readonly Step[] =>
   steps.filter(step => isTemplate(step) && step.loop?.id === loop?.id && step.host === host)
 
-/** Returns the plan as it was approved. */
+/** Undoes the expansion of loops, which gives the plan that was approved. */
 export function withoutListedItems(plan: Plan): Plan {
   if (!plan.steps.some(({ template }) => template)) return plan
   const steps = plan.steps.filter(({ isItem }) => !isItem).map(step => step.template ?? step)
@@ -53,8 +56,8 @@ export function withoutListedItems(plan: Plan): Plan {
 }
 
 /**
- * Puts the items' steps before the templates of each loop that has its list. Those become empty steps that end with the loop,
- * so later steps keep their needs. The result has the digest of the approved plan.
+ * Expands each loop whose items are known into separate steps for each item. The loop's original steps remain as no-ops after the
+ * last item, so that later steps can still depend on them. The plan's digest does not change.
  */
 export function withListedItems(given: Plan, lists: Lists | undefined): Plan {
   const plan = withoutListedItems(given)
@@ -68,7 +71,7 @@ export function withListedItems(given: Plan, lists: Lists | undefined): Plan {
     const known = lastIds.get(step.id)
     if (known) return buildEndOfLoop(step, known)
     const body = listBody(plan, step)
-    // Inside the loop, hosts do not wait for each other.
+    // Keep only the dependencies on steps before the loop, because hosts do not wait for each other inside a loop.
     const isBeforeLoop = (id: StepId): boolean =>
       earlier.has(id) && earlier.get(id)?.loop?.id !== step.loop?.id
     const needs = [...new Set([...step.needs, ...body.flatMap(one => one.needs).filter(isBeforeLoop)])]
@@ -81,7 +84,10 @@ export function withListedItems(given: Plan, lists: Lists | undefined): Plan {
   return withDigestOf(plan, { ...plan, steps })
 }
 
-/** Each host's list extends the plan again, and the steps of the other hosts must stay the same objects. */
+/**
+ * Caches each loop's expanded steps. The plan is expanded again for each host, and existing step objects must keep their
+ * identity.
+ */
 const copyCache = new WeakMap<readonly Json[], WeakMap<Step, readonly Step[]>>()
 
 function buildEndOfLoop(template: Step, lastItemStep: readonly StepId[]): Step {
@@ -99,7 +105,7 @@ function buildEndOfLoop(template: Step, lastItemStep: readonly StepId[]): Step {
 
 const MAX_NAMED_ITEMS = 3
 
-/** Replaces `${{ item }}` and `${{ item.KEY }}` in a text for people by the values of these items. */
+/** Fills in `${{ item }}` and `${{ item.KEY }}` in a display text, such as a step's title. */
 export function fillInItems(text: string, items: readonly Json[]): string {
   return text.replaceAll(/\$\{\{ item\.?([\w.]*) \}\}/g, (written, path: string) => {
     const labels = items.map(item => labelItem(pickByPath(item, path) ?? written).slice(0, MAX_TITLE_CHARS))
@@ -115,7 +121,7 @@ function copyForEachItem(body: readonly Step[], items: readonly Json[], firstNee
     const key = keys[position] ?? ''
     const fill = (text: string): string => fillInItems(text, [item])
     return body.map(({ id, loop }, i): Step => {
-      // The item goes in last, so that nothing in it is replaced.
+      // Insert the item last, so that the other replacement cannot alter the item's content.
       const text = (texts[i] ?? '')
         .replaceAll(ITEM_NAME_PREFIX, `${key}:`)
         .replaceAll('"loopItemJson":null', () => `"loopItemJson":${JSON.stringify(serializeAsData(item))}`)

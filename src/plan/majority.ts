@@ -15,9 +15,8 @@ export interface BrokenQuorum {
 }
 
 /**
- * Returns the quorums that would lose their majority while the step runs, or that already lack it and would lose more members.
- * Exception: a healthy quorum of one or two members may lose one member. It has none to spare, so a stricter rule
- * would forbid all maintenance on it.
+ * Returns the quorums that a step would break, or would weaken further if they are already broken. A healthy quorum of one or two
+ * members may lose one member, because it could never be maintained under a stricter rule.
  * @param otherOutages the outages caused by other steps that run at the same time
  */
 export function findBrokenQuorums(

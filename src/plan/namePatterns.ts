@@ -1,4 +1,4 @@
-/** True if one of the patterns is the name. A final asterisk in a pattern stands for any ending. */
+/** True if `name` matches any of the patterns. A trailing `*` is a wildcard. */
 export function matchesAnyName(patterns: readonly string[], name: string): boolean {
   return patterns.some(pattern =>
     pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name,

@@ -6,18 +6,12 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
   return /^steps?\./.test(kind)
 }
 
-/**
- * True for a user-written step in a playbook that is marked as a `procedure`. Such a playbook describes a task to carry out, not
- * a desired state, so its pending steps are not reported as drift.
- */
+/** True if the step belongs to a one-off task (`procedure: true`). Such a step is not reported as drift when it is pending. */
 export function isPartOfProcedure({ procedure }: Pick<Plan, 'procedure'>, step: Pick<Step, 'kind'>): boolean {
   return procedure === true && comesFromPlaybook(step)
 }
 
-/**
- * True if the built-in steps are selected. They have no names or tags in the playbook, so selecting steps by name or by a
- * specific tag excludes them.
- */
+/** True if the user's selection includes the built-in steps. They have no names or tags, so selecting by name or tag omits them. */
 export function selectsUntaggedBuiltInSteps({
   steps,
   startAt,

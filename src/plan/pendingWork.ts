@@ -13,15 +13,15 @@ export function serializeWork(step: Step, { hosts }: Plan): string {
   return canonicalJson({ work, host: hosts[step.host] ?? null })
 }
 
-/** A difference between the steps that an approved plan would run and those of a plan that is made now. */
+/** A difference between an approved plan and the current plan, for one step. */
 export interface WorkChange {
   readonly how: 'undone' | 'added' | 'dropped' | 'changed' | 'reordered'
   readonly step: Step
 }
 
 /**
- * Compares the steps that two plans would run on hosts with these facts. Steps with nothing to do make no difference.
- * @param shown the forecast with which the first plan was approved
+ * Compares the work that two plans would do on the hosts. Steps with nothing to do are ignored.
+ * @param shown the forecast that reviewers saw when they approved the first plan
  */
 export function comparePendingWork(
   approved: Plan,
@@ -42,8 +42,8 @@ export function comparePendingWork(
     const [old, fresh] = [before.get(id), now.get(id)]
     if (isUndone(id)) return 'undone'
     if (!old || !fresh) return old ? 'dropped' : 'added'
-    // Only a new note counts as a change. An old note can disappear harmlessly, as when the hosts have finished an update that
-    // the note mentioned.
+    // A new note on a step counts as a change, but a removed note does not. For example, a note about an ongoing update
+    // disappears when that update finishes.
     const hasNewNote = fresh.step.notes?.some(note => !old.step.notes?.includes(note)) === true
     const serialize = ({ notes: _notes, ...step }: Step, plan: Plan): string => serializeWork(step, plan)
     if (hasNewNote || serialize(old.step, approved) !== serialize(fresh.step, current)) return 'changed'

@@ -1,6 +1,6 @@
 import { MANAGER_QUORUMS } from './names.gen.ts'
 
-/** Translates the stored names of quorums for the screen. All three quorums on the managers together are just 'managers'. */
+/** Returns the display names of quorums. The three quorums on the manager nodes are merged into 'managers' if all are present. */
 export function listQuorumNames(stored: readonly string[]): readonly string[] {
   const hasAll = MANAGER_QUORUMS.keys().every(name => stored.includes(name))
   const translate = (name: string): string =>

@@ -33,12 +33,12 @@ export function listDeletions({ run }: Pick<Step, 'run'>): readonly string[] {
 /** Marks a step as irreversible if one of its commands deletes data. Applied to every step of every plan. */
 export function withIrreversibleRiskIfDeleting(step: Step): Step {
   if (step.risk === 'irreversible' || listDeletions(step).length === 0) return step
-  // `risk` holds a single value, which is overwritten below. Set `interrupts` to remember that the step also causes downtime.
+  // Overwriting `risk` would lose the information that the step causes downtime, so keep that in `interrupts`.
   const keptInterruption = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }
   return { ...step, ...keptInterruption, risk: 'irreversible', inferredRisk: true }
 }
 
-/** True for a step marked irreversible that has no undo or that deletes data. Even an undo cannot bring deleted data back. */
+/** True if a rollback cannot reverse this irreversible step. Deleted data stays lost even if the step has an undo. */
 export function cannotBeUndone(step: Step): boolean {
   return step.risk === 'irreversible' && (step.undo === undefined || listDeletions(step).length > 0)
 }

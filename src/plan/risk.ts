@@ -2,10 +2,7 @@
 import type { StepDescriber } from './kind.ts'
 import type { Risk, Step } from './step.ts'
 
-/**
- * True if a step causes downtime. This is declared either on the step itself or in the help text for its type of step. The help
- * text also covers steps in plans that were saved earlier.
- */
+/** True if a step causes downtime. We also consult the help text for the step's kind, which covers plans that were saved earlier. */
 export function isInterrupting(step: Step, describer: StepDescriber | undefined): boolean {
   const declaresInterruption = step.risk === 'interrupts' || didInterruptBeforeRiskWasRaised(step)
   return declaresInterruption || describer?.interruption(step) !== undefined
@@ -20,7 +17,7 @@ export function rateRisk(step: Step, describer: StepDescriber | undefined): Risk
   return isInterrupting(step, describer) ? 'interrupts' : 'none'
 }
 
-/** True if a step has this risk or a higher one. */
+/** True if a step's risk level is at least `risk`. */
 export function reachesRisk(
   step: Step,
   risk: Exclude<Risk, 'none'>,

@@ -23,7 +23,7 @@ export interface SavedPlan {
   readonly plan: Plan
   readonly playbook: string
   readonly level: FactSource
-  /** True if the plan removes what is no longer in the playbook. */
+  /** True if the plan also removes things that are no longer in the playbook (`--prune`). */
   readonly prune?: true
   /** Number of hosts on which playbook steps may fail before the run stops. */
   readonly mayFail?: number
@@ -42,7 +42,7 @@ export interface SavedPlan {
   /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**
-   * Text that is needed to display the plan's changes. Secrets are masked, as are lines that only a host's file has.
+   * The data needed to display the plan's changes. Secrets are masked, and so are file lines that exist only on a host.
    * There are three kinds of entry:
    * - Key `host:path`: the current content of that file, or null if the file is missing.
    * - A step id as key: the diff of the file that the step edits.

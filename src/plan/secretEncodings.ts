@@ -4,7 +4,7 @@ import type { Value } from './step.ts'
 export type Encoding = Extract<Value, { as: string }>['as']
 
 export const ENCODERS: { readonly [name in Encoding]: (text: string) => string } = {
-  /** Leaves only the unreserved characters of RFC 3986, so the result fits every part of a URL. */
+  /** Percent-encodes all but the unreserved characters of RFC 3986, so that the result is safe anywhere in a URL. */
   url: text =>
     encodeURIComponent(text).replaceAll(
       /[!'()*]/g,

@@ -10,7 +10,7 @@ import type { Json } from './step.ts'
 export interface ShellCheck {
   /** A glob pattern that matches the command's result only if the check passes. */
   readonly holds: string
-  /** Glob patterns for command results that mean the check has failed. They are tried after the success pattern (`holds`), and have no semicolon. */
+  /** Glob patterns that mean the check has failed. They are tried after `holds`, and must not contain a semicolon. */
   readonly known: readonly string[]
   readonly quick?: true
 }
@@ -52,7 +52,7 @@ export function joinShellCheck(
   return parts.includes(undefined) ? undefined : { holds: parts.join(''), known }
 }
 
-/** Returns a check's expected value as an object with the given keys. Returns undefined if the value has any other key. */
+/** Returns a check's expected value, or undefined unless it is an object whose keys are all in `names`. */
 export function pickExpected<Name extends string>(
   expected: Json,
   ...names: readonly Name[]

@@ -10,7 +10,7 @@ export interface Touches {
   readonly names?: readonly string[]
   /** The step may add files, packages and accounts that the plan cannot list. */
   readonly addsUnknown?: true
-  /** The step starts or stops programs, which may open ports and write files anywhere outside the folders in `spare`. */
+  /** Set if the step starts or stops programs. These may open ports and write to any folder that is not listed in `spare`. */
   readonly programs?: { readonly spare: readonly string[] }
   /** True if the step runs user-written commands. Any path or name that appears in those commands counts as possibly changed. */
   readonly commands?: true

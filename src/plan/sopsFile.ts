@@ -20,8 +20,8 @@ export function buildSopsReference(file: string, name: string, ciphertext: strin
 }
 
 /**
- * True if the reference points to an encrypted number or boolean. The value can be inserted into text like any other secret, but
- * a condition must not assume that it is a string.
+ * True if an encrypted value is a number or boolean. Conditions must not treat it as a string, although it can be inserted into
+ * text.
  */
 export function isEncryptedNonText(reference: string): boolean {
   return SOPS_REFERENCE.exec(reference)?.[3] !== undefined

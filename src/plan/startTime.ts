@@ -12,7 +12,7 @@ export const buildStartTimePlaceholder = (format: string): string => `@START-${f
 export const replaceStartTimes = (text: string, replacement: string): string =>
   text.replaceAll(PLACEHOLDER, replacement)
 
-/** Replaces each start time in a text with a made-up one that has only the given digit. */
+/** Replaces each start time placeholder with a sample value that repeats `digit`, such as '11111111' for YYYYMMDD. */
 export const withSampleStartTime = (text: string, digit: string): string =>
   text.replaceAll(PLACEHOLDER, (_, format: string) => format.replaceAll(/[YMDhms]/g, digit))
 
@@ -34,7 +34,7 @@ export function withStartTime(plan: Plan, runId: string): Plan {
 
 export function fillStartTime(steps: readonly Step[], runId: string): readonly Step[] {
   const time = new Date(parseIdTime(runId)).toISOString()
-  // A token such as 'MM' has the same offset in this template as its digits have in the ISO timestamp.
+  // The template below lines up with an ISO timestamp, so the position of 'MM' in it is the position of the month.
   const fillPart = (part: string): string =>
     time.slice('YYYY-MM-DD hh:mm:ss'.indexOf(part)).slice(0, part.length)
   const filled = JSON.stringify(steps).replaceAll(PLACEHOLDER, (_, format: string) =>

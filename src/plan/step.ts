@@ -85,9 +85,8 @@ export type StoreAddress = {
 )
 
 /**
- * The criteria for a valid backup archive. Each regular expression in `entries` must match a file name in it,
- * a key of its JSON, or a line of its text.
- * An archive of a registry's storage (form 'images') must also have all layers of every tag. Of 'bytes', only the digest counts.
+ * The criteria for a valid backup archive. Each regular expression in `entries` must match a file name (tar), a key (json) or a
+ * line (text). An 'images' archive must also have all layers of every tag. For 'bytes', only the digest is checked.
  */
 export interface ArchiveCriteria {
   readonly form: 'tar' | 'json' | 'text' | 'images' | 'bytes'
@@ -123,12 +122,9 @@ export type Transfer = {
       readonly mode: string
       readonly sha256: Digest
       readonly passphrase?: { readonly secret: string }
-      /** Only this part of a tar archive goes to the host. */
+      /** If set, only this part of the tar archive is sent to the host. */
       readonly pick?: ArchiveSelection
-      /**
-       * True if an earlier operation has already downloaded this file. It is downloaded again only if the host's copy is
-       * incomplete.
-       */
+      /** True to reuse the copy that an earlier operation has downloaded, provided that the copy is complete. */
       readonly reuses?: true
     }
   | {
@@ -151,9 +147,9 @@ export interface FileUpload {
 }
 
 /**
- * Copies the file `relay` from the host `on` to the local download folder, or through the local machine to the step's host.
- * On that host, the data goes to the temporary file `to.part`, and a later operation must verify it and move it to `to.path`.
- * The digest goes to `<to.part>.sha256`. If `to.path` already has the same content, that file gets the word `there` instead.
+ * Copies the file `relay` from the host `on`, either to the local download folder or to the step's host.
+ * A copy to a host is written to the temporary file `to.part`. A later operation must verify it and move it to `to.path`.
+ * The digest is written to `<to.part>.sha256`. If `to.path` is already up to date, the word `there` replaces the digest.
  */
 export interface FileRelay {
   readonly relay: Value
@@ -168,7 +164,7 @@ export interface ImageRegistry {
   readonly url: string
   /** The registry's replicas as 'address:port', tried in order until one accepts the connection. If empty, `url` is used. */
   readonly members: readonly string[]
-  /** The CA certificate in PEM format. Defaults to the controller's trust store. */
+  /** The CA certificate in PEM format. Defaults to the CAs that the local machine trusts. */
   readonly ca?: Value
   readonly login?: { readonly username: string; readonly password: { readonly secret: string } }
   readonly token?: { readonly secret: string }
@@ -200,7 +196,7 @@ export interface ImageCopy {
   readonly keepNewer?: true
   /** True if clients will switch to the target registry's host name, instead of the target taking over the source's name. */
   readonly changesName?: true
-  /** Tags such as 'team/app:1.0' for which the old (or new) registry wins a conflict, if it is unknown which push came last. */
+  /** Resolves conflicts that runbook cannot decide: for these tags, such as 'team/app:1.0', the old (or new) registry wins. */
   readonly preferOld?: readonly string[]
   readonly preferNew?: readonly string[]
   /** Repositories that may be copied although they are private in the source registry and public in the target registry. */
@@ -278,7 +274,7 @@ export interface Step extends Change {
   /** The type of step, such as 'web.join'. Used to look up its help text and its durations in earlier runs. */
   readonly kind: KindName
   readonly title: string
-  /** Lines that the plan shows below the title: what the step changes, where neither its title nor its files say so. */
+  /** Notes that the plan shows below the step's title. They describe changes that the title and the file diffs do not show. */
   readonly notes?: readonly string[]
   /** The heading under which the step is shown. Headings appear in order of first use. */
   readonly section: string
@@ -289,7 +285,10 @@ export interface Step extends Change {
   /** Side effects to assume when predicting later steps, such as that a cluster member is down after this step. */
   readonly afterwards?: readonly Check[]
   readonly risk: Risk
-  /** What the step takes down, such as 'the web servers, one at a time'. Not needed if the help text for its `kind` says so. */
+  /**
+   * The services that the step takes down, such as 'the web servers, one at a time'. Omit this if the kind's help text names
+   * them.
+   */
   readonly interrupts?: readonly string[]
   /** The services that go down when this step is rolled back, such as a service that the step has created. */
   readonly undoInterrupts?: readonly string[]
@@ -299,13 +298,13 @@ export interface Step extends Change {
   readonly notUndone?: readonly string[]
   /** True if the step verifies its own change, as a deployment does. If that verification fails, runbook suggests a rollback. */
   readonly undoAdvised?: true
-  /** True if the step was marked irreversible automatically, because it deletes data. No backup is required before it. */
+  /** True if runbook marked the step as irreversible because it deletes data. Such a step does not require a backup first. */
   readonly inferredRisk?: true
   /** Secrets to mask in the step's output. The step does not use them, but runs commands in a container that has them. */
   readonly mayPrint?: readonly string[]
-  /** The step's side effects. If absent, a user-defined step may change anything, and a built-in step only its own files. */
+  /** The step's side effects. By default, a user-defined step may change anything, and a built-in step changes only its own files. */
   readonly touches?: Touches
-  /** Whether to repeat `run` or ask the user when an earlier attempt's outcome is unknown. */
+  /** What to do if we cannot tell whether an earlier attempt succeeded: repeat the step, or ask the user. */
   readonly inDoubt: 'repeat' | 'ask'
   readonly retries?: number
   /** The pause before each retry. Defaults to 5 seconds. */
@@ -319,10 +318,9 @@ export interface Step extends Change {
   readonly takes: { readonly p50Seconds: number; readonly p90Seconds: number }
   readonly undo?: Change
   /**
-   * Checks of this step that may start to pass as a side effect of earlier steps on `hosts`.
-   * For example, a load balancer re-enables a server by itself once the server has been restarted.
-   * If only these checks fail, the plan shows the step as "only if still needed". The step waits for them before it acts, except
-   * with `atOnce`, or if `Fact.isSettled` says that waiting is pointless.
+   * Checks that may start to pass by themselves after earlier steps on `hosts`. For example, a load balancer re-enables a
+   * restarted server. The plan then shows this step as "only if still needed", and the step waits for these checks before it
+   * acts. `atOnce` and `Fact.isSettled` skip that wait.
    */
   readonly mayFollow?: {
     readonly checks: readonly Check[]
@@ -331,18 +329,21 @@ export interface Step extends Change {
   }
   /** Side effects that decide whether later steps run, such as the marker files that trigger `onChange` handlers. */
   readonly leaves?: readonly Check[]
-  /** The step is skipped if all of these checks pass. For example, a host is not drained if later steps have nothing to change on it. */
+  /** Skip conditions: the step is skipped if all of these checks pass. For example, a host with nothing to change is not drained. */
   readonly onlyFor?: readonly Check[]
-  /** Steps that must run first, because this step uses a playbook fact that can be read only after them. */
+  /** Earlier steps that produce a value from the playbook's `facts:` section that this step needs. */
   readonly knownAfter?: readonly StepId[]
   /** Number of hosts in the group that may fail without stopping the other hosts. Defaults to 0. */
   readonly mayFail?: { readonly group: string; readonly hosts: number }
-  /** The enclosing step groups that have `rescue` or `always` steps. A `rescue` or `always` step omits its own group. */
+  /** The groups whose `rescue` or `always` steps apply to this step. Those cleanup steps do not list their own group. */
   readonly within?: readonly string[]
   /** Set for a step under `rescue` or `always` of a group. `continues` is set if the run goes on after the rescue. */
   readonly cleanup?: { readonly group: string; readonly part: CleanupPart; readonly continues?: true }
   readonly loop?: ItemLoop<FactRef, Check>
-  /** Never stored: true for the step of one item. `template` is set for the empty step that takes a template's place. */
+  /**
+   * True for a step that was generated for one item of a loop. Never stored. Once a loop is expanded, its original step becomes a
+   * no-op that keeps the original in `template`.
+   */
   readonly isItem?: true
   readonly template?: Step
   /** True if runbook cannot check whether the step is needed, so the step runs on every apply. */
@@ -358,7 +359,7 @@ export interface Voter {
   readonly name: string
   readonly member: Check
   readonly up: Check
-  /** A check that passes if the queried host replied, but did not know whether this member is up. */
+  /** A check that passes if the member's state is unknown, although the queried host replied. */
   readonly untold?: Check
 }
 
@@ -368,7 +369,7 @@ export interface Quorum {
   /** Number of members that must be up. Defaults to more than half of them. */
   readonly needs?: number
   readonly voters: readonly Voter[]
-  /** Members listed in the playbook that are unreachable and not in the cluster. Used to find the node id of an excluded host. */
+  /** Unreachable hosts from the playbook that are not in the cluster. They are kept so that we can look up their node ids. */
   readonly outsiders?: readonly Voter[]
   /** The user's reason for allowing a step to break this quorum. Without a reason, such a step is refused. */
   readonly mayBreak?: string
@@ -421,7 +422,7 @@ export interface PlanSelection {
   /** The arguments of `--only`, sorted: hosts, roles and step names. */
   readonly chosen: readonly string[]
   readonly hosts: readonly HostName[]
-  /** The `onChange` steps that were not selected, but that a change on the selected hosts can trigger. */
+  /** The `onChange` steps outside the selection that the selected steps can trigger. */
   readonly follow: readonly ChangeHandler[]
   /** The steps, step groups, products and hosts that are excluded by `--tags`, `--skip-tags` or `--limit`, by name. */
   readonly leftOut?: { readonly steps: readonly string[]; readonly hosts: readonly HostName[] }
@@ -432,6 +433,6 @@ export interface ChangeHandler {
   readonly owed: string
   readonly name: string
   readonly host: HostName
-  /** The id of the run that triggered the step, if it is already pending. */
+  /** If the step is already pending, the id of the earlier run that triggered it. */
   readonly since?: string
 }

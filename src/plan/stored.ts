@@ -8,7 +8,7 @@ export type Checked<Content> =
   | { readonly content: Content; readonly problem?: undefined }
   | { readonly content?: undefined; readonly problem: string }
 
-/** Tells the user of a file that cannot be used. */
+/** Reports an unusable file to the user. */
 export type ReportBadFile = (file: string, problem: string) => void
 
 const MAX_CHARACTERS = 32 * 2 ** 20

@@ -58,8 +58,8 @@ export function encloseInPipeline(
 export const INHERIT_STRICTNESS = 'runbook_inherit $? && :; '
 
 /**
- * A step's `exits` list names exit codes that count as success. That should not cover a command that aborts the script early.
- * These two snippets set and clear a trap, which exits with 125 if the script ends before its last command.
+ * Shell snippets that make a script exit with 125 if it ends before its last command. The first sets a trap, and the second
+ * clears it. Without them, an early failure could exit with a code that the step's `exits` list counts as success.
  */
 export const FAIL_UNTIL_LAST_COMMAND = [
   `trap 'echo "the script stopped with exit code $? before its last command" >&2; exit ${UNFINISHED}' EXIT; `,
@@ -81,8 +81,8 @@ function removeInsertions(script: string): string {
 function removeInsertionsAround(script: Value): Value {
   if (typeof script === 'string') return removeInsertions(script)
   if (!('join' in script)) return script
-  // In a plan made without contacting hosts, the script contains placeholders for values from hosts. Replace each placeholder
-  // with NUL, which no script contains, and put the placeholders back afterwards.
+  // In an offline plan, the script contains placeholders for values from hosts. Swap them for NUL while we edit the text. No
+  // script can contain NUL.
   const gaps = script.join.filter(part => typeof part !== 'string')
   const text = script.join.map(part => (typeof part === 'string' ? part : '\0')).join('')
   const texts = removeInsertions(text).split('\0')

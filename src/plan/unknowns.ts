@@ -23,8 +23,8 @@ const PREEXISTING_FACT_PREFIXES = new Set(['os.', 'step.'])
 
 /**
  * Lists the values that are unknown until some step has run, such as a join token, in order of first use.
- * Each value is attributed to a step, which is found by looking at what the steps check. In order of preference:
- * - the step that uses the value, if it checks the host query that gives the value
+ * To find the step that produces a value, we look at the steps' checks, in this order:
+ * - the step that uses the value, if it checks the value's host query
  * - the first earlier step that checks that query
  * - the last earlier step that checks the same software, such as UCP, on the same host
  */

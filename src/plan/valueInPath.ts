@@ -3,9 +3,9 @@ const PARENT_FOLDER = /(?:^|\/)\.\.(?:\/|$)/
 export const leadsToParentFolder = (path: string): boolean => PARENT_FOLDER.test(path)
 
 /**
- * Checks a value from a host that is inserted into a path. For example, `releases/VALUE` must not become `releases/` or
- * `releases/..`. Returns a description of the problem, or undefined if the value is safe. Quotes are ignored, because the path
- * may be part of a shell script.
+ * Detects a value from a host that would make a path point to the wrong place. For example, `releases/VALUE` must not become
+ * `releases/` or `releases/..`. Returns the problem, or undefined if the value is safe. Quotes are ignored, as the path may be in
+ * a shell script.
  */
 export function explainHowValueChangesPath(before: string, value: string, after: string): string | undefined {
   const [start = '', bare = '', rest = ''] = [before, value, after].map(text => text.replaceAll(/["']/g, ''))
@@ -23,7 +23,7 @@ export function explainHowValueChangesPath(before: string, value: string, after:
   return `is ${bare === '' ? 'empty' : JSON.stringify(bare)}, so the path would be ${JSON.stringify(left + bare + right)}`
 }
 
-/** Does the same for each place where a command's scripts have `$NAME` or `${NAME}`. */
+/** Detects a variable value that would make a path in a script point to the wrong place. Checks each `$NAME` and `${NAME}`. */
 export function explainHowVariableChangesPath(
   argv: readonly string[],
   name: string,

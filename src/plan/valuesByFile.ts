@@ -6,8 +6,8 @@ import type { Json } from './step.ts'
 export type NamedValues = { readonly [name: string]: Json }
 
 /**
- * The key that marks a variable whose value comes from a different file on each host.
- * The key contains `${{` on purpose: the variable then looks like an expression, and expressions are evaluated per host.
+ * The key that marks a variable whose value comes from a different file on each host. It deliberately looks like an expression
+ * (`${{`), because expressions are evaluated separately for each host.
  */
 const CHOICE_KEY = '${{ varsFiles }}'
 

@@ -21,7 +21,7 @@ const endsInEmoji = (text: string): boolean =>
 const LETTER_JOINERS = ['\u200C', '\u200D']
 const EMOJI_JOINERS = ['\u200D', '\uFE0F']
 
-/** Replaces invisible characters and CI log commands, except the invisible characters that Arabic or emoji need. */
+/** Replaces invisible characters and CI log commands. Keeps the joiners that are needed in emoji and in scripts such as Arabic. */
 export function replaceInvisibleCharsAndCiLogCommands(
   text: string,
   replace: (character: string) => string,

@@ -17,6 +17,6 @@ export interface Prompt<Check, Value, Schema> {
   readonly shows?: Value
   /** One prompt can cover several hosts. If the text may differ between them, this holds the text for each additional host. */
   readonly showsByHost?: { readonly [host: string]: Value }
-  /** Skip conditions for a prompt that covers several hosts. If a host's check passes, that host's text is not shown. */
+  /** For a prompt about several hosts: one check per host. A host whose check passes is left out of the prompt. */
   readonly leavesOutIf?: readonly Check[]
 }

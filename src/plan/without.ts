@@ -6,7 +6,7 @@ import { countNeededMembers } from './quorum.ts'
 import type { Check, HostName, Plan, Quorum, Step, StepId, Voter } from './step.ts'
 import { getWorkOfId } from './stepId.ts'
 
-/** A cluster that has no majority without the excluded hosts, together with a planned step that would affect its members. */
+/** A quorum that a step would put at risk, because it has no majority without the excluded hosts. */
 export interface EndangeredQuorum {
   readonly quorum: string
   /** Number of quorum members that remain after the excluded hosts are subtracted. */
@@ -25,17 +25,17 @@ export interface ReducedPlan {
 }
 
 /**
- * Removes from a plan the steps that run on, query or name an excluded host.
- * A step that depends on a removed step is removed too, with two exceptions:
- * - It has nothing to do.
- * - The removed step also runs on other hosts, where it stays in the plan.
+ * Returns the plan without the steps that need an excluded host.
+ * Steps that depend on a removed step are removed too, with two exceptions:
+ * - The dependent step has nothing to do.
+ * - The removed step still runs on other hosts.
  * Excluded hosts remain quorum members and count as down.
  */
 export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], facts: Facts): ReducedPlan {
   const { only } = plan
   const blockers = new Map<StepId, StepId>()
   if (excluded.length === 0 && only === undefined) return { plan, endangered: [], blockers }
-  // For built-in steps, also exclude the hosts that `--only` did not select. User-defined steps may still contact unselected hosts.
+  // Built-in steps must also avoid the hosts outside `--only`. User-defined steps may still contact those hosts.
   const excludedForProducts =
     only === undefined
       ? excluded
@@ -45,8 +45,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const findSkipReason = (step: Step): string | undefined =>
     comesFromPlaybook(step) ? blocksPlaybookStep(step) : blocksProductStep(step)
   /**
-   * A step that has nothing to do is normally still verified at run time. True if that would involve an excluded host, in which
-   * case the step is dropped.
+   * True if a step with nothing to do can be dropped. Normally it is verified again at run time, but that is impossible if it
+   * involves an excluded host.
    */
   const needsNoRecheck = (step: Step): boolean =>
     excluded.includes(step.host) ||
@@ -54,8 +54,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       !comesFromPlaybook(step) &&
       (excludedForProducts.includes(step.host) || step.during.length > 0))
   /**
-   * True if the step takes a cluster member down, and has to wait for a peer on an excluded host. Such a step must not count as
-   * done: a restart, for example, looks unnecessary until an earlier step triggers it.
+   * True if the step would take a member down and then wait for a peer on an excluded host. We never treat such a step as done,
+   * because an earlier step may still trigger it, as with a restart.
    */
   const awaitsExcludedPeer = (step: Step): boolean =>
     comesFromPlaybook(step) &&
@@ -66,7 +66,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const runnableSteps = plan.steps.filter(step => reasons.get(step.id) === undefined)
   const runnableByPrefix = Map.groupBy(runnableSteps, ({ id }) => getWorkOfId(id))
   const skipped = new Map<StepId, string>()
-  /** Maps a removed step to the steps that its dependents wait for instead. */
+  /** For each removed step: the steps that replace it as a dependency. */
   const bypassed = new Map<StepId, readonly StepId[]>()
   /** Built-in steps that `--only` skips. User-defined steps run without waiting for them. */
   const ignored = new Map<StepId, readonly StepId[]>()
@@ -84,8 +84,8 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
       reasons.get(step.id) ?? (blocker === undefined || isMet(step) ? undefined : `needs ${blocker}`)
     if (step.barrier || reason === undefined) {
       steps.push({ ...step, needs: dependencies.filter(need => !skipped.has(need)) })
-      // This step stays in the plan although a step that it depends on was skipped.
-      // Make the steps that follow it depend on the skipped step directly, so that they do not run without it.
+      // This step stays, although one of its dependencies was skipped. Pass that dependency on, so that later steps are blocked
+      // by it.
       if (blocker !== undefined) bypassed.set(step.id, [step.id, blocker])
       continue
     }
@@ -144,7 +144,7 @@ function subtractExcludedHostsFromFailureLimits(
   })
 }
 
-/** Returns a function that explains why a step needs an excluded host, or returns undefined if it does not. */
+/** Returns a function that tells why a step needs an excluded host. That function returns undefined if the step needs none. */
 export function createExcludedHostDependencyFinder(
   plan: Plan,
   excluded: readonly HostName[],
@@ -163,8 +163,8 @@ export function createExcludedHostDependencyFinder(
 }
 
 /**
- * Returns the node ids of the excluded cluster members. The ids are inferred from each member's membership check: a key that
- * appears in the expected result for this member, and for no other member, is taken as its node id.
+ * Returns the node ids of the excluded cluster members. We infer an id from the member's membership check, as the key that no
+ * other member's check expects.
  */
 function listNodeIdsOfExcludedMembers(quorum: Quorum, excluded: readonly HostName[]): readonly string[] {
   const voters = [...quorum.voters, ...(quorum.outsiders ?? [])]

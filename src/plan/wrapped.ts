@@ -66,7 +66,7 @@ export function saveResult(argv: readonly string[], folder: string): string[] {
   return ['sh', '-c', SAVE_RESULT_SCRIPT, SAVE_RESULT_SCRIPT_NAME, folder, ...argv]
 }
 
-/** Returns the user's command inside runbook's wrappers. A script comes back as `sh -c` with its text as it was written. */
+/** Removes runbook's wrappers from a command. A script is returned as `sh -c SCRIPT`, exactly as the user wrote it. */
 export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   if (argv[0] === 'runuser' && argv[1] === '-u' && argv[3] === '--') return unwrapCommand(argv.slice(4))
   if (argv.length === 3 && argv[1] === STRICT_FLAG) return withScriptAsWritten(argv).with(1, '-c' as Word)
