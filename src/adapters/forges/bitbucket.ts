@@ -94,7 +94,10 @@ function readPaginatedItems(callApi: CallApi, firstUrl: string): AsyncGenerator<
   })
 }
 
-/** Returns only the query string of the next page's link, so that the token is never sent to another server. '' after the last page. */
+/**
+ * Returns the query string for the next page, or '' after the last page. The rest of the link is ignored, so that the API token
+ * is never sent to another server.
+ */
 function getQueryOfNextPage(page: unknown): string {
   return URL.parse(getStringField(page, 'next'))?.search ?? ''
 }

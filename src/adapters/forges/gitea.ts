@@ -34,8 +34,8 @@ export function createGiteaForge(job: CiJob): Forge {
     commentBudget: 60_000,
     rendersHtml: true,
     rendersMermaid: true,
-    // If the token lacks the scope read:user, runbook cannot look up which account it posts as. It then still updates an existing
-    // comment. But when it checks approvals, it trusts only comments from the built-in Actions account.
+    // Without the token scope read:user, runbook cannot look up its own account, so it cannot be sure which comments it wrote.
+    // When checking approvals, it then trusts only comments from the built-in Actions account. Updating a comment still works.
     ...createIssueCommentApi(
       base,
       env,
@@ -59,10 +59,7 @@ export function createGiteaForge(job: CiJob): Forge {
   }
 }
 
-/**
- * Returns the name of the environment variable that holds the API token. If no such variable is set, returns the possible names
- * as text for the error message.
- */
+/** Returns the name of the environment variable that has the API token. If none is set, returns a hint for the error message. */
 function findTokenName(env: NodeJS.ProcessEnv): string {
   const names = ['GITEA_TOKEN', 'FORGEJO_TOKEN', 'GITHUB_TOKEN']
   return names.find(name => env[name]) ?? 'GITEA_TOKEN, or in Actions GITHUB_TOKEN'

@@ -169,8 +169,8 @@ export function isMergeQueueJob(env: NodeJS.ProcessEnv): boolean {
 }
 
 /**
- * Returns the number of the pull request that a merge queue job is testing. The queue's commit does not belong to a pull
- * request yet, so the number is read from the queue's branch name, which names the last pull request included in the commit.
+ * Returns the number of the pull request that a merge queue job is testing. The number comes from the queue's branch name,
+ * because the queue's commit belongs to no pull request yet. That name has the last pull request in the commit.
  */
 function findQueuedPullNumber(env: NodeJS.ProcessEnv, commit: string): string | undefined {
   if (!isMergeQueueJob(env) || env['GITHUB_SHA'] !== commit) return undefined

@@ -98,8 +98,8 @@ async function readTimeOfText(note: JsonObject, graphqlUrl: string, callApi: Cal
   // For a comment that was never edited, `lastEditedAt` just repeats `updatedAt` (app/models/note.rb in GitLab's source).
   const isUnedited = getField(times, 'lastEditedBy') === null && editedMs === getTimeField(times, 'updatedAt')
   if (isUnedited) return createdMs
-  // GraphQL rounds the edit time down to whole seconds. Round it up instead, because a review within the same second may have
-  // come before the edit.
+  // GraphQL drops the milliseconds of the edit time. Assume the end of that second, so that a review made just before the edit
+  // does not appear to come after it.
   const endOfSecondMs = editedMs - (editedMs % 1000) + 999
   return Math.min(endOfSecondMs, updatedMs)
 }
@@ -121,8 +121,8 @@ async function findMergeRequest(
   const requests = (await list(`repository/commits/${commit}/merge_requests`)).filter(
     ({ state, target_branch }) => target_branch === branch && (state === 'merged' || state === 'opened'),
   )
-  // A fast-forward merge creates no merge commit. If GitLab rebased the branch first, no field of the merge request contains the
-  // resulting commit. So fall back to a merged request that has no merge commit.
+  // GitLab may rebase a branch and then fast-forward it. The merge request does not record the resulting commit, so our fallback
+  // is any merged request without a merge commit.
   const request =
     requests.find(
       ({ merge_commit_sha, squash_commit_sha, sha }) =>

@@ -17,9 +17,8 @@ import { requireStoredImage } from './storageProof.ts'
 export type Outcome = 'same' | 'recorded' | 'copied' | 'dropped' | 'kept' | SkippedImage
 
 /**
- * Compares one image in the two registries, and copies it if necessary. The first attempt saves requests by using the
- * registries' tag listings and our log of earlier copies (the ledger), as far as `PullProof` confirms them. That data can show
- * that there is nothing to do, but it never triggers a push: before pushing, we query both registries for the image.
+ * Copies one image, unless the target registry already has it. To save requests, the first attempt may skip an image based on the
+ * tag listings and our log of earlier copies. Before any push, we always query both registries for the image.
  * @param turn resolves when the image's manifest may be pushed
  * @returns null if the source registry no longer has the image
  */
@@ -100,8 +99,8 @@ async function requireNameUsableInTarget(
 }
 
 /**
- * Uploads an image again if the target registry lists it but cannot serve it. Pushes by digest, because a registry with
- * immutable tags would reject a push to the existing tag. Returns false if the caller still has to push the tag.
+ * Repairs an image that the target registry lists but cannot serve, by uploading it again. We push by digest, because the
+ * registry's tags may be immutable. Returns false if the caller still has to push the tag.
  */
 async function refillImageBehindExistingTag(
   names: RepositoryPair,
@@ -163,10 +162,10 @@ async function pushImage(
       'check whether another client pushes the same tag to the target registry',
     )
   ledger.confirmPush(names, reference, digest)
-  // The image that had this tag stays in the target registry, untagged. Record it as already synced, so that a later migration
-  // back to the old registry does not mistake it for an image that a client has pushed.
+  // We have overwritten the tag, so its previous image is now untagged. Log that image as synced, so that `runbook migrate back`
+  // does not mistake it for a client's push.
   if (targetDigest !== null) ledger.set(names, targetDigest, targetDigest)
-  // Gitea deletes an image that loses its tag, although clients may pull it by digest.
+  // Gitea deletes an image when its tag is overwritten. Clients may still need that image by digest, so upload it again.
   const isReplacedLost =
     targetDigest !== null && (await target.getDigest(names.target, targetDigest)) === null
   if (isReplacedLost && (await source.getDigest(names.source, targetDigest)) !== null)

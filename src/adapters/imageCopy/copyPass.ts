@@ -36,10 +36,7 @@ const REFUSALS = [400, 403, 409, 412, 413, 415, 422]
 interface Image {
   readonly repository: ListedRepository
   readonly reference: string
-  /**
-   * True for an untagged image that the user did not ask for. The overall copy succeeds even if this image is missing or
-   * rejected.
-   */
+  /** True for an optional image, which is untagged and was not requested by the user. The copy succeeds even without it. */
   readonly isExtra?: true
   /**
    * Makes the images of a repository arrive in the order in which they were originally pushed. The target registry's retention
@@ -92,8 +89,8 @@ export async function copyAllImages(
         throw new IncompleteImageError(`${source.host} lists this tag, but has no manifest for it`)
       if (result.outcome === 'dropped') return result.outcome
       const tagged = { repository: image.repository, reference: result.digest }
-      // If we cannot tell which registry has the newer image for this tag, do not copy the image by digest either. A later run
-      // would see both images in the target registry, and take that as proof that the tag there is newer.
+      // A tag with an unresolved conflict must not have its image copied by digest either. A later run would find both images in
+      // the target registry, and wrongly conclude that the target's tag is newer.
       const isUndecided = typeof result.outcome === 'object'
       if (!isUndecided || !outcomes.has(formatKey(tagged)))
         outcomes.set(formatKey(tagged), Promise.resolve(isUndecided ? undefined : result.outcome))
@@ -208,8 +205,8 @@ export async function copyAllImages(
 }
 
 /**
- * Returns the referrers (such as signatures) whose manifest has the given `subject` digest. This removes the cosign signatures
- * that Harbor also reports as referrers. Clients find cosign signatures by their tag names instead.
+ * Keeps the manifests that are really attached to the image `subject`. Harbor also reports cosign signatures as attached, but
+ * clients find those signatures by their tag names.
  */
 async function filterBySubject(
   source: Registry,
@@ -262,7 +259,7 @@ function createTally(
     const isIncomplete = error instanceof IncompleteImageError
     const isStranded = error instanceof StrandedImageError || (isExtra && hasStatus(error, ...REFUSALS))
     const oldName = formatImageNameUsedInFlags(repository.names, reference, selection)
-    // We try to copy an image that a running service uses even if it matches `--except`, so excluded images can fail here too.
+    // An image excluded by `--except` can still fail here, because we try to copy every image that a running service uses.
     const isExcepted = isStranded && matchesAny(selection.except, oldName)
     if (isStranded && !isExcepted) lists.stranded.push({ ...skipped, image: oldName })
     if (isExcepted || (isExtra && (isIncomplete || isStranded))) return void lists.left.push(skipped)

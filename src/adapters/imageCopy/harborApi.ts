@@ -87,7 +87,8 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
       await discardBody(
         request(VENDOR_API, { method: 'POST', at: `${HARBOR_API}/projects`, json }, [201, 409]),
       ).catch((error: unknown) => {
-        // If we may neither look up nor create the project, it may still exist. Continue, and let the push fail if it is missing.
+        // Ignore a permission error if we could not look up the project, because it may already exist. If not, the push will
+        // fail.
         if (exists === false || !hasStatus(error, 401, 403)) throw error
       })
     },

@@ -44,14 +44,13 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
   const { names, tag, sourceDigest, targetDigest } = differing
   const { request, source, target } = pass
   const recorded = pass.ledger.get(names, tag, sourceDigest, targetDigest)
-  // An interrupted copy may have completed a push that our log still shows as pending. Save the resulting digest now, because the
-  // next push would overwrite that log entry.
+  // Our log may still list a push from an interrupted copy as pending. Save its outcome now, before the next push overwrites that
+  // log entry.
   if (recorded !== undefined) pass.ledger.set(names, tag, recorded)
   if (recorded === targetDigest) return 'source'
   if (recorded === sourceDigest) return 'target'
   const proven = recorded === undefined ? await findSideThatHasOverwrittenTag(differing, pass) : undefined
-  // Save which registry is newer. We inferred that from the images that each registry stores, and that evidence disappears once
-  // we copy the source's image under some other tag.
+  // Log that the source's image is newer. We could not work this out again once that image has been copied under another tag.
   if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
   if (proven !== undefined) return proven
 
@@ -73,9 +72,9 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
 }
 
 /**
- * Works out which registry has overwritten a tag. If one registry stores both images and the other registry has only ever
- * stored one, then the registry with both images must have overwritten the tag. We also have to rule out that the missing image
- * was deleted, because registries such as Gitea delete an image when its tag is overwritten.
+ * Works out in which registry a tag was overwritten. Overwriting a tag leaves the old image behind, so we look for the registry
+ * that stores both images. We must also rule out that the other registry has deleted an image. Gitea, for example, deletes the
+ * old image.
  */
 async function findSideThatHasOverwrittenTag(
   { names, sourceDigest, targetDigest }: DifferingTag,
@@ -90,7 +89,10 @@ async function findSideThatHasOverwrittenTag(
   return undefined
 }
 
-/** Some registries delete the old image when a client overwrites a tag. DTR and CNCF Distribution never do that on a push. */
+/**
+ * True if a client's push may have deleted an image from the target registry. Some registries delete the old image when its tag
+ * is overwritten. DTR and CNCF Distribution do not.
+ */
 function mayPushHaveDeletedImageInTarget({ keepNewer, into: target }: OpenImageCopy): boolean {
   const doClientsPushToTarget = keepNewer === true
   return doClientsPushToTarget && !isManagedByRunbook(target)
@@ -103,9 +105,9 @@ function isKnownToKeepUntaggedImages(registry: OpenImageRegistry): boolean {
 }
 
 /**
- * Returns true if a migration back to the old registry should skip an image, because the image was deleted from the old
- * registry after the two were last in sync. Either a person deleted it, or the repository's tag limit did. With a tag limit,
- * copying the image back would evict a newer tag. Images that the user requests by name are still copied.
+ * True if `runbook migrate back` should skip an image because it was deleted from the old registry since the last sync. A person
+ * or the repository's tag limit may have deleted it. Under a tag limit, copying it back would evict a newer tag. The user can
+ * still request the image by name.
  */
 export async function shouldStayDeletedInOldRegistry(
   repository: ListedRepository,
@@ -123,8 +125,8 @@ export async function shouldStayDeletedInOldRegistry(
   const isInUse = imagesInUse.includes(`${names.source}@${reference}`)
   const isDigestRequestedBack = listNamedDigests(names, request).includes(reference)
   if (isInUse || isDigestRequestedBack) return false
-  // Only an exact name in `--prefer-new` restores a deleted tag, since wildcards are meant for resolving conflicts. Restore the
-  // tag just once per command. Otherwise a tag limit could delete it again each time, and the command would never end.
+  // The user can get a deleted tag back by naming it in `--prefer-new`. Wildcards do not count, as they are meant for conflicts.
+  // Copy the tag just once, or the command would loop forever when a tag limit keeps deleting it.
   const isTagRequestedBack = tagsRequestedBack?.includes(
     formatImageNameUsedInFlags(names, reference, request),
   )
@@ -133,8 +135,8 @@ export async function shouldStayDeletedInOldRegistry(
 }
 
 /**
- * True if the target repository's tag limit is already filled by tags newer than `tag`, so the limit must have deleted `tag`.
- * This check works even without our log of earlier copies, which may be in another folder.
+ * True if `tag` must have been deleted by the target repository's limit on the number of tags. We work this out from push times,
+ * because our log of earlier copies may be in another folder.
  */
 async function wasPrunedByTagLimit(
   { names, inSource, inTarget }: ListedRepository,

@@ -14,8 +14,8 @@ import { ignoreOwnFolder } from '../terminal/gitignore.ts'
 
 export interface Ledger {
   /**
-   * Returns the digest that a tag had when both registries were last in sync. If a push was logged as pending, the tag's
-   * current digests are used to tell whether that push succeeded.
+   * Returns the digest that a tag had when both registries were last in sync. Pass the tag's current digests too, as they show
+   * whether an interrupted push succeeded.
    */
   readonly get: (
     names: RepositoryPair,
@@ -43,7 +43,7 @@ export interface Ledger {
   /** True if the current command has already seen that the tag has this digest in both registries. */
   readonly isVerified: (names: RepositoryPair, tag: string, digest: string) => boolean
   /**
-   * Returns when we saw this digest in both registries: in the current command or in an earlier command. Returns undefined if
+   * Tells whether we have already seen this tag with this digest in both registries, and in which command. Returns undefined if
    * the caller has to query the target registry.
    */
   readonly findAgreement: (

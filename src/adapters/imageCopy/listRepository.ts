@@ -24,9 +24,8 @@ export interface ListedRepository {
   /** Undefined if the repository is missing from the target registry, or if we cannot read it there. */
   readonly inTarget: Listing | undefined
   /**
-   * The tags to copy, oldest push first. If the push times are unknown, tags that are new to the target registry come last. We
-   * resolve a conflicting tag by checking which images each registry stores, and copying new images first would distort that
-   * check.
+   * The tags to copy, oldest push first. Without push times, the tags that already exist in the target registry go first. Their
+   * conflicts are resolved by looking at which images each registry stores, so that must happen before we add images.
    */
   readonly tags: readonly string[]
   /** True if the source registry reports push times, so that `tags` is sorted by push time. */
@@ -36,7 +35,7 @@ export interface ListedRepository {
   readonly targetOnlyTags: readonly string[]
   /** The digests of the untagged images in the source registry. */
   readonly untagged: readonly string[]
-  /** Content that we cannot copy: Helm charts, and wildcard entries for any content that the source registry refuses to list. */
+  /** Content that we cannot copy, such as Helm charts. Content that the source registry refuses to list appears as a wildcard. */
   readonly stranded: readonly SkippedImage[]
   /**
    * An error message if this repository cannot be copied to the target registry, for example because its name is invalid there.
@@ -67,7 +66,7 @@ export async function listRepository(names: RepositoryPair, pass: CopyPass): Pro
   const sourceTags = new Set([...inSource.tags].map(fold))
   const tagged = new Set([...inSource.pushes.values()].map(({ digest }) => digest))
   const isOrdered = [...inSource.pushes.values()].some(({ atMs }) => !Number.isNaN(atMs))
-  // Sort tags without a push time last. Such a tag is either newer than our listing, or a signature, which Harbor does not list.
+  // Sort tags without a push time last. They were either pushed after we read the times, or are signatures, which Harbor omits.
   const getRank = (tag: string): number =>
     isOrdered ? inSource.pushes.get(tag)?.atMs || Number.MAX_SAFE_INTEGER : Number(!targetTags.has(tag))
   return {
@@ -122,9 +121,8 @@ async function listUntagged(
 }
 
 /**
- * Lists a repository's tags in the target registry. Quay and some other registries deny access to a missing repository, so we
- * cannot tell "missing" from "forbidden". If access is denied, we create the repository by starting an upload, and then list
- * the tags again. That second attempt has to succeed before any image is pushed.
+ * Lists a repository's tags in the target registry. Some registries, such as Quay, answer "access denied" for a repository that
+ * does not exist. After that answer, we create the repository and try again. No image is pushed until the listing works.
  */
 async function listTargetTags(
   repository: string,

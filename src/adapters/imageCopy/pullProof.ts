@@ -32,9 +32,8 @@ export interface PullProof {
   ) => Promise<string | undefined>
   readonly servesLayer: (names: RepositoryPair, layer: ManifestPart) => Promise<boolean>
   /**
-   * True if an image that the target registry lists can really be pulled. Before clients switch to that registry, every image
-   * is fully checked once per command. Otherwise we check one sample image per repository, and check the other images only if
-   * the sample is broken.
+   * True if an image that the target registry lists can really be pulled. To save time, we normally test one image per
+   * repository, and test the rest if that image is broken. Before clients switch to the registry, we test every image.
    */
   readonly servesListedImage: (names: RepositoryPair, reference: string, digest: string) => Promise<boolean>
 }

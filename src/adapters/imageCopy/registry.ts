@@ -41,17 +41,14 @@ import { PAGE_SIZE, type RepositoryApi } from './vendorApi.ts'
 export interface Registry extends UploadApi {
   readonly host: string
   readonly repositories: RepositoryApi
-  /** The token URL that the registry gives its clients, if that URL is on another host and runbook therefore avoids it. */
+  /** The token URL that the registry gives its clients. Set only if runbook avoids that URL because it is on another host. */
   readonly foreignRealm: string | undefined
   /** Lists a repository's tags. A repository that does not exist has none. */
   readonly tags: (repository: string) => Promise<ReadonlySet<string>>
   readonly referrers: ReferrersApi
   readonly getDigest: (repository: string, reference: string) => Promise<string | null>
   readonly manifest: (repository: string, digest: string) => Promise<Manifest | null>
-  /**
-   * Lists the child manifests of an image index. Call `getDigest` for the index first: any digest that `getDigest` has not seen
-   * to be an index gets an empty list, without a request.
-   */
+  /** Lists the child manifests of an image index. You must call `getDigest` for the index first, or the result is empty. */
   readonly children: (repository: string, digest: string) => Promise<readonly string[]>
   readonly put: (repository: string, reference: string, manifest: Manifest) => Promise<void>
   readonly hasBlob: (repository: string, digest: string) => Promise<boolean>
@@ -83,8 +80,7 @@ async function openRegistry(
     const client = await createTokenHandlingClient(connection, config, options)
     foreignRealm = client.tokenService?.foreignRealm
     request = createStatusCheckingRequester(client, config.url, warn)
-    // Test the credentials. If we have none and the registry uses tokens, skip the test, because Quay issues tokens only for a
-    // specific repository.
+    // Test the login. An anonymous client cannot test a token login, because Quay issues tokens only for a specific repository.
     if (client.tokenService === undefined || (config.login ?? config.token ?? config.helper) !== undefined)
       await discardBody(request(NO_SCOPE, { method: 'GET', at: '/v2/' }, [200]))
     repositories = await chooseRepositoryApi(config, connection, client.tokenService, { request, warn })
@@ -222,7 +218,7 @@ function createManifestApi(
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
-        // Docker Registry 2 rejects such a manifest with status 500, which looks like a temporary error.
+        // Retry only briefly. Docker Registry 2 rejects such a manifest permanently, but with status 500.
         ...(isOftenRejected && { waitMs: 2000 }),
       }
       const reply = await request(formatPushScope(repository), call, [201])

@@ -45,8 +45,8 @@ export function createStatusCheckingRequester(
 }
 
 /**
- * Returns the URL to which a response redirects, or undefined if we should not follow it. A redirect from HTTPS to HTTP is
- * allowed only for blob downloads, because their content is verified against the digest.
+ * Returns the URL to which a response redirects, or undefined if we should not follow it. Only blob downloads may be redirected
+ * from HTTPS to HTTP, because we verify a blob's digest.
  */
 function findRedirect(request: RegistryRequest, from: URL, reply: RegistryResponse): string | undefined {
   const isRead = request.method === 'GET' || request.method === 'HEAD'
@@ -104,8 +104,8 @@ export async function* fetchAllPages(
 }
 
 /**
- * Returns the path of the next page of a list. Uses the `Link` header, or else the custom paging fields of DTR and UCP. If the
- * response has neither but the page is full, asks for the entries after the page's last entry.
+ * Returns the path of a list's next page. Supports the standard `Link` header and the paging fields of DTR and UCP. As a last
+ * resort, a full page is continued from its last entry.
  */
 function getNextPagePath(
   { headers }: RegistryResponse,

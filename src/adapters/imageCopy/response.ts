@@ -18,7 +18,7 @@ export interface RegistryResponse {
  */
 const MAX_WAITING_BYTES = 256 * 1024
 
-/** A body that is read once. If its connection breaks, the reader gets what has arrived, and then the error. */
+/** A response body that can be read once. If the connection breaks, reads return the data received so far, and then throw. */
 class ResponseBody {
   private readonly controller: Dispatcher.DispatchController
   private readonly waiting: Buffer[] = []
@@ -63,7 +63,7 @@ class ResponseBody {
     return (await this.bytes()).toString().replace(/^\uFEFF/, '')
   }
 
-  /** Discards the body, whether or not it arrives whole. */
+  /** Discards the body, and ignores any read error. */
   async dump(): Promise<void> {
     for (let bytes = 0; this.outcome === undefined && bytes <= MAX_WAITING_BYTES;)
       bytes += (await this.read().catch(() => undefined))?.length ?? 0

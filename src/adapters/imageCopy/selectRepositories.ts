@@ -63,8 +63,7 @@ export async function selectRepositories(
       )
     if (request.reverse) await requireKnownPathForCopyBack(pairs, target, request)
   } catch (error) {
-    // An empty selection is normally just a warning, because images that match a pattern may be pushed later. A missing digest
-    // cannot appear later, so it remains an error.
+    // An empty selection is normally just a warning, because matching images may be pushed later. A missing digest is an error.
     const namesDigest = request.only?.some(pattern => pattern.includes('@')) === true
     if (request.isSwitch || namesDigest || !(error instanceof EmptySelectionError)) throw error
     source.warnings.add(`${error.reason}; ${error.help}`)
@@ -91,8 +90,8 @@ async function listMigratedNamespacesHiddenFromLogin(
 }
 
 /**
- * Returns the path in the URL of the old registry (`--from`) or the new registry (`--to`), such as 'team' in
- * 'example.com/team'. The path is read from the last repository renaming rule, where it is stored as 'team/*'.
+ * Returns the path of a registry's URL (`--from` or `--to`), such as 'team' in 'example.com/team'. The path is stored in the last
+ * renaming rule, as 'team/*'.
  */
 function findPathOfRegistryUrl({ map }: OpenImageCopy, registry: 'old' | 'new'): string | undefined {
   return /^(.+)\/\*$/.exec(map?.at(-1)?.split('=')[registry === 'old' ? 0 : 1] ?? '')?.[1]
@@ -168,8 +167,8 @@ async function requireKnownPathForCopyBack(
   if (path === undefined) return
   const destinations = pairs.map(pair => pair.target).filter(name => matchesAny([`${path}/*`], name))
   if (await hasTagInAnyRepository(oldRegistry, destinations)) return
-  // If the user named each repository in full, they have typed the path twice, so a typo is unlikely. Skip the check, since the
-  // registry may not allow us to list its repositories.
+  // A user who listed the repositories by their full names has typed the path twice, so a typo is unlikely. Skip the check,
+  // because it needs permission to list all repositories.
   const hasUserNamedEachRepository = listExactNames(request) !== undefined
   if (hasUserNamedEachRepository) return
   const allRepositories: string[] = []

@@ -24,8 +24,8 @@ export function createStorageCheck(
     const { isProxyCache } = (await target.repositories.readSettings?.(names.target)) ?? {}
     if (isProxyCache === true)
       return `project ${namespace} of ${target.host} is a proxy cache, which shows the images of another registry and accepts no pushes; choose another project with --to or --map`
-    // Two cases need no test push. For DTR, we connect directly to its replicas. Harbor's API lists only images that Harbor
-    // stores itself, which is enough unless the source could be the same Harbor.
+    // We can skip the test push if we already know that the target stores the images itself. DTR does, because we connect
+    // directly to its replicas. So does Harbor if its API lists images, provided that the source is not the same Harbor.
     const isOwnStore =
       target.repositories.vendor === 'DTR' ||
       (isProxyCache === false && (inTarget?.pushes.size ?? 0) > 0 && source.repositories.vendor !== 'Harbor')
@@ -59,9 +59,9 @@ async function probeStorage(
 }
 
 /**
- * Verifies that the target registry stores an image that it lists, but that runbook has not pushed there. Some registries
- * accept pushes but fetch all other images from the source, as a virtual repository does. We push the image's manifest, which
- * such a registry rejects because it lacks the layers. Harbor, Gitea and registries that runbook manages have no such mode.
+ * Verifies that the target registry really stores an image that we did not push. A virtual repository can list images that it
+ * merely fetches from the source. As a test we push the image's manifest, which is rejected if the layers are missing. Harbor,
+ * Gitea and the registries that runbook manages need no test.
  */
 export async function requireStoredImage(
   names: RepositoryPair,

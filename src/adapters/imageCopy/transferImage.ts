@@ -16,7 +16,7 @@ const PARALLEL_LAYERS = 3
 const MAX_UPLOAD_ATTEMPTS = 4
 /** Maximum number of uploaded layers to remember. A remembered layer is linked into other repositories, not sent again. */
 const MAX_CACHED_LAYERS = 50_000
-/** A repository without tags hardly ever has blobs. So for blobs up to this size, we skip the existence check and just upload. */
+/** Blobs up to this size are uploaded to an empty repository without first checking for them, as they hardly ever exist. */
 const MAX_UNASKED_BYTES = 32 * 1024
 const MAX_MANIFEST_DEPTH = 4
 const EMPTY_LAYER_ADVICE =
@@ -62,7 +62,7 @@ export function createImageTransfer(
   const layerLocations = new Map<string, Promise<string | undefined>>()
   const addedManifests = new Set<string>()
 
-  // Normally we trust the target registry if it says that it has a blob. Before clients switch to it, we test a download too.
+  // True if the target registry has a blob. Before clients switch to that registry, we also verify that the blob downloads.
   const hasBlob = async (names: RepositoryPair, part: ManifestPart): Promise<boolean> =>
     (await target.hasBlob(names.target, part.digest)) && (!request.isSwitch || proof.servesLayer(names, part))
   const hasImage = async (names: RepositoryPair, digest: string): Promise<boolean> =>
@@ -76,8 +76,8 @@ export function createImageTransfer(
     const transfer = (async () => {
       // Another image may be uploading the same layer. Wait for that upload; `holder` is the repository that received the layer.
       const holder = await earlierTransfer
-      // Do not mount a layer that the repository already has. CNCF Distribution rewrites the layer's link file in place, which
-      // can make a concurrent push of a manifest with that layer fail.
+      // Skip a layer that the repository already has. Mounting it again would make CNCF Distribution rewrite the layer's link
+      // file, which can break a concurrent push.
       const isWorthAsking = holder !== undefined || bytes > MAX_UNASKED_BYTES || !wasEmpty(names)
       if (holder === repository || (isWorthAsking && (await hasBlob(names, part)))) return repository
       if (holder !== undefined && (await target.mount(repository, digest, holder))) return repository

@@ -104,7 +104,7 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
           maxBodyBytes = Math.min(maxBodyBytes, Math.max(MIN_CHUNK_BYTES, Math.floor(sentBytes / 4)))
         else if (isChunked && hasStatus(error, ...CHUNKS_UNSUPPORTED_STATUSES)) acceptsChunks = false
         else throw error
-        // The caller retries errors that have no HTTP status. The retry then uses smaller chunks, or no chunks, as set above.
+        // Drop the HTTP status from the error, so that the caller retries the upload with the chunk settings changed above.
         throw new RegistryError(error.message, error.help)
       }
     },
@@ -148,9 +148,9 @@ async function sendChunk(
 }
 
 /**
- * Returns the address for an upload's next request, from the `Location` header. Normally returns only the path, because a
- * registry behind a TLS proxy reports the wrong scheme or host.
- * @param url the registry's URL; pass it to get a full URL when the header points to another HTTPS server
+ * Returns the address for an upload's next request, from the `Location` header. The scheme and host are normally dropped, because
+ * a registry behind a TLS proxy reports them wrongly.
+ * @param url the registry's URL. If given, an address on another HTTPS server is returned in full.
  */
 function resolveNextUploadUrl({ headers }: RegistryResponse, requestedPath: string, url?: string): string {
   const location = new URL(headers.get('location') ?? requestedPath, new URL(requestedPath, url ?? PATH_BASE))
@@ -159,7 +159,7 @@ function resolveNextUploadUrl({ headers }: RegistryResponse, requestedPath: stri
   return isOnOtherServer ? location.href : `${location.pathname}${location.search}`
 }
 
-/** Yields chunks of exactly this size, and then the rest. All chunks share one buffer. */
+/** Splits a stream into chunks of `size` bytes. The last chunk may be shorter. Each chunk overwrites the previous chunk's buffer. */
 async function* splitIntoChunks(body: AsyncIterable<Buffer>, size: number): AsyncIterable<Buffer> {
   const chunk = Buffer.allocUnsafe(size)
   let length = 0

@@ -36,9 +36,9 @@ export interface RepositoryApi {
   readonly listAllDigests?: (repository: string) => Promise<readonly string[] | undefined>
   /** Lists the file names of the Helm charts that are kept outside the registry API. Undefined if the list cannot be read. */
   readonly listCharts?: (repository: string) => Promise<readonly string[] | undefined>
-  /** Returns the digest of an image that exists, but that a policy keeps clients from pulling. */
+  /** Returns the digest of an image even though a registry policy forbids pulling the image. */
   readonly findBlockedDigest?: (repository: string, reference: string) => Promise<string>
-  /** Says why the registry cannot have a repository of this name, if so. */
+  /** Returns an error message if this repository name is invalid in the registry. */
   readonly findNameProblem?: (repository: string) => string | undefined
 }
 
@@ -70,7 +70,7 @@ export interface VendorClient {
 
 export const PAGE_SIZE = 500
 
-/** Error statuses that mean the registry lacks an endpoint. 200 is included for a successful response that is not a JSON list. */
+/** HTTP statuses that mean the registry does not support an endpoint. Status 200 counts if the body is not a JSON list. */
 const UNSUPPORTED_API_STATUSES = [200, 400, 404, 405]
 
 /**

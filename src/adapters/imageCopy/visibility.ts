@@ -10,7 +10,7 @@ import type { Registry } from './registry.ts'
 import { discardBody, fallBackOnStatus } from './requests.ts'
 
 const MAX_LISTED_MEMBERS = 10
-/** Statuses with which a registry or its token service turns a client without a login away. */
+/** HTTP statuses that mean anonymous access was denied, by the registry or by its token service. */
 const LOGIN_REFUSALS = [400, 401, 403, 404]
 
 const hasLogin = ({ login, token, helper }: OpenImageRegistry): boolean =>

@@ -107,7 +107,7 @@ async function sendMail(
       : nodemailer.createTransport(addSmtpDefaultsToUrl(server, timeoutMs))
   try {
     const { rejected = [] } = await transport.sendMail({
-      // Without an address to send from, sendmail or the server chooses the sender.
+      // If `from` is not a mail address, omit it, so that sendmail or the mail server chooses the sender.
       ...(/[@<]/.test(from) && { from: toMailbox(from) }),
       to: to.map(toMailbox),
       subject: `runbook: ${subject}`,

@@ -35,7 +35,7 @@ export interface BackupSummary extends ListedBackup {
 }
 
 const BACKUPS_READ_AT_ONCE = 16
-/** A restic repository may lie in the same place as the store. */
+/** The folders of a restic repository, which may share its location with the backup store. */
 const RESTIC_FOLDERS = ['data', 'index', 'keys', 'locks', 'snapshots']
 
 /**

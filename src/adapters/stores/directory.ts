@@ -16,7 +16,7 @@ import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 import { ignoreStore } from '../terminal/gitignore.ts'
 
-/** When reads may be synchronous, one read in this many is still asynchronous, so that timers and signal handlers can run. */
+/** Synchronous reads block timers and signal handlers. To let those run, we make one asynchronous read per this many reads. */
 const READS_PER_TURN = 32
 const PIECE_BYTES = 1024 * 1024
 const PIECES_PER_SYNC = 64

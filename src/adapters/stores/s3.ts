@@ -214,7 +214,7 @@ function createRefusedObjectError(response: S3Answer, failure: string, listed: L
 }
 
 interface LargeFile {
-  /** The data that has already been read from `reader`. The upload reuses this array to collect each later part. */
+  /** The first bytes of the file, already read from `reader`. This array is then reused as the buffer for later parts. */
   readonly start: Uint8Array[]
   readonly reader: ByteReader
   readonly expected: number | undefined
@@ -316,8 +316,8 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
 }
 
 /**
- * Chooses the size of one part of a multipart upload. Normally all parts have the same size, as Cloudflare R2 requires. If the
- * file turns out much larger than `expected`, the last parts grow, so that other S3 providers can accept another 3 TiB.
+ * Chooses the size of one part of a multipart upload. Cloudflare R2 requires parts of equal size, so we keep the size constant
+ * for as long as possible. Near S3's limit on the number of parts, the size grows to make room for another 3 TiB.
  * @see https://developers.cloudflare.com/r2/objects/multipart-objects/
  */
 export function chooseMultipartUploadPartSize(index: number, expected = 0): number {

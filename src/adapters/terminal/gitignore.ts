@@ -24,8 +24,8 @@ export function ignoreOwnFolder(path: string): void {
 }
 
 /**
- * Adds a .gitignore to a backup folder. If the folder is also a Git checkout or contains playbooks, adds it to `subfolder`
- * instead.
+ * Keeps backups out of Git by writing a .gitignore. If `folder` also holds a Git checkout or playbooks, only `subfolder` is
+ * ignored.
  */
 export function ignoreStore(folder: string, subfolder: string): void {
   ignoreOwnFolder(folder)

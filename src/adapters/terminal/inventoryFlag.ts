@@ -47,12 +47,12 @@ export function nameWithInventory(file: string, inventory: string | undefined): 
   return inventory === undefined ? file : `${file} -i ${join(dirname(file), inventory)}`
 }
 
-/** Like `nameWithInventory`, but uses the inventory that the playbook was loaded with. */
+/** Names a playbook and the inventory that it was loaded with, as in 'app.yml -i production.yml'. */
 export const nameEnvironment = (file: string): string => nameWithInventory(file, getInventory(file))
 
 /**
- * Flags such as `--from` accept an inventory in place of a second playbook, meaning "the same playbook with this inventory".
- * This maps such an inventory to the playbook. Both the inventory's absolute path and the path that the user typed are keys.
+ * Maps an inventory's path (absolute, and as typed) to its playbook. This is needed because flags such as `--from` accept an
+ * inventory as shorthand for "the same playbook with this inventory".
  */
 const playbooksByInventory = new Map<string, string>()
 
@@ -60,10 +60,7 @@ export function rememberOtherEnvironment(inventoryPath: string, typed: string, p
   playbooksByInventory.set(inventoryPath, playbookPath).set(typed, playbookPath)
 }
 
-/**
- * If the user passed the inventory `file` in place of a second playbook, returns the absolute path of the playbook it applies
- * to.
- */
+/** Returns the absolute path of the playbook that belongs to an inventory given in a flag such as `--from`. */
 export function findPlaybookOfInventory(file: string): string | undefined {
   return playbooksByInventory.get(file)
 }

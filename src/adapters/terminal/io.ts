@@ -17,9 +17,7 @@ export interface SandboxRedirect {
 
 /** Makes a command run against simulated hosts instead of the real hosts in the playbook. */
 interface SimulationHooks {
-  /**
-   * Connects to a simulated host. `open` lists the SSH login settings that the playbook leaves to the user's SSH configuration.
-   */
+  /** Connects to a simulated host. `open` lists the SSH settings that the playbook does not specify. */
   readonly connect: (host: Host, open?: readonly string[]) => ReturnType<Connect>
   /** Called with each playbook that is loaded. */
   readonly onPlaybook?: (playbook: {
@@ -63,7 +61,7 @@ export interface Io {
   /** Terminal for animated progress. Undefined if the output must be plain lines. */
   readonly terminal: Terminal | undefined
   readonly interactive: boolean
-  /** True if all output goes to a person's terminal, and none to a file, a pipe or the log of a CI job. */
+  /** True if all output goes to a terminal, and none to a file, a pipe or a CI log. */
   readonly isScreen?: boolean
   /** Opens standard input. Absent if that is a terminal, or is known to be empty. */
   readonly readInput?: () => AsyncIterable<Uint8Array>

@@ -1,7 +1,7 @@
 import { parseIdTime } from '../../plan/startTime.ts'
 import { CommandError } from './exit.ts'
 
-/** Throws if a missing file's name looks like the id of a run. The error suggests `runbook report`, which accepts such ids. */
+/** Throws a helpful error if the user passed a run id where a file name was expected. */
 export function requireNoRunId(file: string): void {
   if (parseIdTime(file) === 0 || !/-\d+[0-9a-f]{4}$/.test(file)) return
   const help = `runbook report ${file} shows what the run did, with its output`

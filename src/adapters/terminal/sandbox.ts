@@ -47,7 +47,7 @@ export function requireSameSandbox(playbookFolder: string): string | undefined {
     : new CommandError('refused', 'the playbook belongs to a sandbox', `run the command there: cd ${sandbox}`)
 }
 
-/** Cuts this process off from the network and from other programs, for good. */
+/** Permanently blocks this process from opening network connections or starting programs, with a few safe exceptions. */
 export function sealProcess(folder: string): void {
   const wasSealed = sandboxOfThisProcess !== undefined
   sandboxOfThisProcess = folder
