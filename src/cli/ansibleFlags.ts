@@ -1,4 +1,4 @@
-/** The flags of `ansible-playbook` that runbook does not share, and what takes their place. */
+/** Flags of `ansible-playbook` that runbook does not support, each with a hint on what to use. */
 const ANSIBLE_FLAGS: readonly (readonly [spellings: string, help: string])[] = [
   ['-C --check', '`runbook plan` shows what would change, and so does --dry-run of apply'],
   ['-D --diff', '`runbook plan` always shows how files would change'],

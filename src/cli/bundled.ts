@@ -27,7 +27,7 @@ function loadAndRunCli(argv: readonly string[]): void {
   process.once('beforeExit', () => (process.exitCode ??= 1))
   void start(argv).then(code => {
     endProcess(code)
-    // A mistyped command gets no cache file.
+    // Do not create a cache file for a mistyped command.
     if (code !== exits.usage) chunkLoader.saveCache()
   })
 }

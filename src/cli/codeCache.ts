@@ -37,7 +37,7 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
   const loaded = new Map<string, { readonly module: { exports: unknown }; readonly script: Script }>()
   const folderUrl = pathToFileURL(folder).href
   let isCacheStale = false
-  /** The name of the first chunk has a hash of all others, so a cache that has it belongs to this build. */
+  /** True if the cache belongs to this build. The first chunk's name tells us, as it contains a hash of all other chunks. */
   let isCacheOfThisBuild: boolean | undefined
 
   const load = (name: string): unknown => {
@@ -64,7 +64,7 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
     load,
     saveCache() {
       if (cacheFile === undefined || !isCacheStale) return
-      // With other arguments, the same command needs other chunks.
+      // Keep the cached chunks that we did not load this time. The same command may need them when run with other arguments.
       const codeByChunk = new Map(isCacheOfThisBuild ? compiled : [])
       for (const [name, { script }] of loaded) codeByChunk.set(name, script.createCachedData())
       const parts = [...codeByChunk]

@@ -20,20 +20,17 @@ export interface CommandEntry {
   /** The command's positional arguments, by the names that they have in its usage string. */
   readonly positionals?: { readonly [name: string]: PositionalArgument }
   readonly flags: readonly FlagName[]
-  /**
-   * True if the command accepts `-i` (an inventory file). A command that has the `--set` flag need not declare this: such a
-   * command loads a playbook, so it gets `-i` automatically.
-   */
+  /** True if the command accepts an inventory file with `-i`. Implied for commands that accept `--set`. */
   readonly takesInventory?: true
-  /** True if the words after `--` are a command to run. Other commands refuse such words. */
+  /** True if the command accepts a shell command after `--`, as `runbook exec` does. */
   readonly takesCommand?: true
   /** Command-specific overrides for the definition of a flag. */
   readonly flagOverrides?: { readonly [flag in FlagName]?: Partial<Flag> }
   /** Describes the required arguments, such as 'a playbook'. Used in the error message when the user omits them. */
   readonly requiredArguments?: string
-  /** Arguments that tell a handler which of its subcommands was typed. */
+  /** Constant arguments for the handler. They let a shared handler tell which subcommand the user typed. */
   readonly fixedArgs?: { readonly [name: string]: string | boolean }
-  /** Imports the handler lazily, to keep startup fast. A mere group of subcommands has none. */
+  /** Imports the handler lazily, to keep startup fast. Absent if the command only groups subcommands. */
   readonly load?: () => Promise<CommandHandler>
   readonly subcommands?: readonly CommandEntry[]
 }
@@ -95,10 +92,7 @@ export function defineCommand<const Entry extends CommandEntry>(
 /** The arguments that may name a playbook, a drill or a saved plan. */
 const FILE_ARGUMENTS = ['file', 'more', 'playbook', 'scenario', 'run']
 
-/**
- * Adds the flag `-i` (an inventory file) to a command. Before the handler runs, the inventory is registered for each file on the
- * command line, so that the inventory is used when that file is loaded.
- */
+/** Adds the flag `-i` (an inventory file) to a command. The inventory applies to every file named on the command line. */
 function withInventoryFlag(entry: CommandEntry & Pick<Required<CommandEntry>, 'load'>): CommandEntry {
   const load = async (): Promise<CommandHandler<{ readonly [name: string]: unknown }>> => {
     const handler = await entry.load()

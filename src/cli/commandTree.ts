@@ -75,25 +75,22 @@ export const listOperands = ({ usage }: CommandEntry): readonly string[] => usag
 export const countRequiredOperands = (entry: CommandEntry): number =>
   listOperands(entry).filter(operand => operand.startsWith('<')).length
 
-/**
- * True if the command's positional `file` argument can also be passed as `-f FILE`. This excludes commands with a `--playbook`
- * flag, because there `-f` is short for `--playbook`.
- */
+/** True if the command's file can also be passed as `-f FILE`. In commands with a `--playbook` flag, `-f` means that flag. */
 export function takesFileFlag({ positionals, flags: names }: CommandEntry): boolean {
   return positionals?.['file'] !== undefined && !names.includes('playbook')
 }
 
-/** Returns the file that a command takes if its required file is not named. */
+/** Returns the file to use when the user omits a command's file argument. */
 export function getDefaultFile({ name, entry }: Command): string | undefined {
   if (!takesFileFlag(entry) || !(entry.usage.includes('<file>') || name === 'recover')) return undefined
   return name.startsWith('drill ') ? 'drill.yml' : flags.playbook.default
 }
 
-/** The arguments after `--` are the command that `runbook exec` runs on the hosts. */
+/** Returns runbook's own arguments. Anything after `--` is the shell command for `runbook exec`. */
 export const listArgsBeforeSeparator = (argv: readonly string[]): readonly string[] =>
   argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
 
-/** Flags have only their documented names, and words stay text, so that 1.10 does not become 1.1. */
+/** Options for yargs. They turn off automatic flag aliases, and number parsing, which would turn version 1.10 into 1.1. */
 export const PARSER_CONFIGURATION = {
   'camel-case-expansion': false,
   'dot-notation': false,
@@ -102,7 +99,7 @@ export const PARSER_CONFIGURATION = {
   'populate--': true,
 }
 
-/** The names of the flags that take no value. A name means the same in every command. */
+/** The names of the boolean flags. One list is enough, because a flag's name means the same in every command. */
 export const SWITCHES = Object.entries<Flag>({ ...flags, ...globalFlags })
   .filter(([, { type }]) => type === 'boolean')
   .flatMap(([name, flag]) => listNames(name, flag))
@@ -130,13 +127,13 @@ export function splitCommandLine(argv: readonly string[]): TypedLine {
   return { command, operands, given: isHelp ? { ...given, help: true } : given }
 }
 
-/** The commands that need a playbook and change no host. */
+/** The read-only commands that need a playbook. */
 const READING_COMMANDS = [
   ...['validate', 'plan', 'rehearse', 'status', 'config', 'graph', 'inventory', 'inspect', 'logs'],
   ...['backup list', 'backup verify', 'lock status'],
 ]
 
-/** True if the line names no playbook, and its command needs one but changes no host. Such a command may take the folder's only one. */
+/** True if the user ran a read-only command without naming a playbook. If the folder has just one playbook, we can use it. */
 export function isReadingWithoutFile({ command, operands, given }: TypedLine): boolean {
   if (!command || ['f', 'file', 'playbook'].some(flag => flag in given)) return false
   if (command.name === 'new') return operands.join(' ') === 'drill'

@@ -93,7 +93,7 @@ function completeFlagNames({ entry }: Command): Completion['words'] {
   )
 }
 
-/** Returns undefined unless the word is a flag of the command that takes a value. */
+/** Returns the completions for a flag's value. Returns undefined if `word` is not a flag that takes a value. */
 function completeFlagValue({ entry }: Command, word: string): Completion | undefined {
   const [name, flag] =
     Object.entries(getAcceptedFlags(entry)).find(named => listSpellings(...named).includes(word)) ?? []

@@ -13,7 +13,7 @@ import {
 import { type Flag, globalFlags } from './flags.ts'
 import { createUnknownCommandError } from './usageErrors.ts'
 
-/** The commands by their purpose. All that are not named here are listed under 'More'. */
+/** The command groups on the help screen. Any command that is not listed here appears under 'More'. */
 const GROUPS = {
   Start: 'new sandbox demo examples init import',
   Change: 'validate plan apply status update',
@@ -68,7 +68,7 @@ function listGroups(): readonly (readonly [title: string, names: readonly string
   return [...groups, ['More', others.map(({ name }) => name)]]
 }
 
-/** The overview fits one screen, which yargs' list of commands does not. */
+/** Renders the main help screen. We do not use yargs' list of commands, because it is longer than one screen. */
 function renderOverview(): string {
   const rows = listGroups().map(([title, names]) => `  ${title.padEnd(11)}${names.join('  ')}\n`)
   return `Usage: runbook <command> [flags]\n\nCommands:\n${rows.join('')}\n${FIRST_STEPS}\n`
@@ -119,7 +119,7 @@ export function describeFlag({ describe, choices, default: fallback }: Flag): st
   return more.length === 0 ? describe : `${describe} (${more.join('; ')})`
 }
 
-/** Returns the lines of a command's help that mention its alias and how to get JSON output. */
+/** Returns extra lines for a command's help: its alias, and the flags for JSON output. */
 export function listOtherSpellings({ entry }: Command): readonly string[] {
   return [
     ...(entry.alias === undefined ? [] : [`Alias: \`runbook ${entry.alias}\``]),

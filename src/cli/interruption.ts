@@ -6,8 +6,8 @@ import { cleanUpAtExit } from '../hosts/signals.ts'
 import { quote } from '../plan/quote.ts'
 
 /**
- * Runs a command that can change hosts. If a signal or a cancelled prompt interrupts the command, prints what has been changed so
- * far and what to do next. While a plan or drill is executing, it handles signals itself and prints its own summary instead.
+ * Runs a command and, if the user interrupts it, prints what it has changed and what to do next. This covers the time outside
+ * plans and drills, which handle signals themselves.
  */
 export async function reportingInterruption(
   argv: readonly string[],

@@ -19,8 +19,8 @@ export async function announcingEnd(
   const isAnnounced = ANNOUNCED_COMMANDS.some(command => `${name} `.startsWith(`${command} `))
   if (!isAnnounced || args['dryRun'] === true || getSandbox() !== undefined) return run(io)
   let playbook: CommandEnding['playbook']
-  // We send no notification about drills on simulated hosts. We cannot tell yet which hosts a drill will use, so the drill calls
-  // `noteDrill` later, when it is about to contact real hosts.
+  // Drills on simulated hosts send no notification. So a drill counts as simulated until it calls `noteDrill`, just before it
+  // contacts real hosts.
   let isReal = !name.startsWith('drill ')
   let nextCommands: string[] = []
   let conclusion = ''

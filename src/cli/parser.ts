@@ -41,7 +41,7 @@ export interface Invocation extends Command {
   readonly warnings: readonly string[]
 }
 
-/** @throws CommandError if the line is wrong */
+/** @throws CommandError if the command line is invalid */
 export function parseCommandLine(argv: readonly string[]): Invocation {
   const line = splitCommandLine(argv)
   const isPlan = isDryRunWithFlagOfPlan(line)

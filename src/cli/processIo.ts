@@ -17,8 +17,8 @@ import { enterSandbox } from './sandbox/io.ts'
 import { withSandboxLabel } from './sandbox/label.ts'
 
 /**
- * Connects runbook to the process's standard streams, and to the sandbox if it starts in one.
- * If `colour` is undefined, only terminals get colour.
+ * Creates the `Io` for the process's standard streams. In a sandbox folder, it also redirects commands to simulated hosts.
+ * @param colour undefined to use colour only on terminals
  */
 export function createProcessIo(colour: boolean | undefined, noInput = false): Io {
   const io = createStreamIo(colour, noInput)
@@ -104,7 +104,7 @@ function mayHavePipedInput(): boolean {
   return input.isFIFO() || input.isSocket() || input.size > 0
 }
 
-/** Writes whole lines, then shows the open question again, with what was typed so far. */
+/** Prints lines above an open prompt, then redraws the prompt with the user's partial input. */
 export function writeAbovePrompt(
   lines: string,
   prompt: Interface,

@@ -5,8 +5,8 @@ import { readShippedFile } from '../adapters/terminal/package.ts'
 const BUNDLED_PLACE = /(?<=^ +at (?:async )?| \()\/.*\/([\w-]+\.cjs):(\d+):(\d+)/gm
 
 /**
- * Replaces the bundle's places in a stack trace with those in the sources. Node's own `--enable-source-maps` would read
- * the maps at every start, and cannot find them in the single executable.
+ * Maps the locations in a stack trace from the bundle to the source files. We avoid Node's `--enable-source-maps`, because it
+ * reads the maps at every start, and cannot find them in the single executable.
  */
 export function mapToSourceLines(stack: string): string {
   return stack.replace(BUNDLED_PLACE, (place, chunk: string, line: string, column: string) => {

@@ -61,7 +61,7 @@ const CHANGING_COMMANDS = [
   ...['backup create', 'backup trial', 'backup fetch', 'drill run', 'drill resume', 'drill stop', 'lock'],
 ]
 
-/** Time for the connections of a finished command to close by themselves. */
+/** How long to wait, after a command has finished, for its connections to close. */
 const CLOSING_MS = 1000
 
 /** Ends the process with this code, even if an error has left connections or timers open. */

@@ -13,8 +13,8 @@ export function findOnlyPlaybook(): string | undefined {
 }
 
 /**
- * Suggests the playbooks or drills in the current folder that the user may have meant. If there is just one, the hint shows the
- * user's command with that file filled in. A command that may change hosts never picks the file itself, not even at a terminal.
+ * Returns a hint that names the playbooks or drills in the current folder. If there is just one file, the hint is the user's
+ * command with that file added. We only suggest the file, because a command that changes hosts must never guess it.
  */
 export function adviseToNameFile(
   { file: defaultFile, help }: DefaultFileMissing,

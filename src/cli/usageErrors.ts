@@ -85,7 +85,7 @@ function explainExecArguments({ operands: [where = ''] }: TypedLine): string {
 const findFullName = (typed: string): string | undefined =>
   Object.entries<Flag>(flags).find(([name, flag]) => listNames(name, flag).includes(typed))?.[0]
 
-/** Rejects what yargs would silently read as false: `--dry-run=yes`, and `--no-` before a flag that needs a value. */
+/** Rejects flags that yargs would silently parse as false, such as `--dry-run=yes` or `--no-limit`. */
 export function rejectMisreadFlags(argv: readonly string[]): void {
   for (const arg of listArgsBeforeSeparator(argv)) {
     const [, flag, negation, name = '', value] = /^(--?(no-)?([^=]+))(?:=(.*))?$/s.exec(arg) ?? []

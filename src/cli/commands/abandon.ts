@@ -21,7 +21,7 @@ import { requireConfirmation } from './confirm.ts'
 
 interface AbandonArgs extends Pick<DisplayFlags, 'nesting'> {
   readonly run?: string
-  /** The host from which to download the run's data. If this is set, `run` is the path of a playbook instead of a run id. */
+  /** The host from which to download the run's data. When this is set, `run` holds a playbook's path, not a run id. */
   readonly fromHost?: string
   readonly runsDir: string
   readonly yes: boolean
@@ -32,15 +32,12 @@ export const abandon = (args: AbandonArgs, io: Io): Promise<number> =>
   giveUpRun(args.fromHost === undefined ? withRunOfInventory(args, io.cwd) : args, 'user', io)
 
 /**
- * Abandons a stopped run on behalf of `runbook repair`. Unlike with `runbook abandon`, the user has not decided to start over. So
- * a later `runbook apply` still refuses to repeat the steps that the run has finished (error RB0969).
+ * Abandons a stopped run on behalf of `runbook repair`. The user has not asked to start over, so a later `runbook apply` still
+ * refuses to repeat the run's finished steps (error RB0969).
  */
 export const closeRun = (args: AbandonArgs, io: Io): Promise<number> => giveUpRun(args, 'repair', io)
 
-/**
- * Records on the hosts that the user has abandoned the run. Otherwise `runbook apply` on another computer could refuse to repeat
- * the steps that the run has finished.
- */
+/** Records on the hosts that the run was abandoned, so that `runbook apply` may repeat its steps from any computer. */
 async function allowNewApply(run: StoredRun, unreachable: readonly Unreachable[], io: Io): Promise<void> {
   const { origin, plan, past } = run
   if (origin.by !== undefined || past.events.length === 0 || !plan.steps.some(isPlaybookAction)) return
@@ -76,11 +73,11 @@ async function giveUpRun(args: AbandonArgs, by: 'user' | 'repair', io: Io): Prom
 function suggestNextCommand(run: StoredRun, cwd: string): string {
   const { at, origin, plan, past } = run
   const isApply = origin.by === undefined
-  // `status` cannot tell how far a procedure has come. A run without events has been discarded, and has no report.
+  // For a one-off task (`procedure: true`), suggest the run's report, because `runbook status` cannot show its progress. A run
+  // that logged no events has no report.
   if (isApply && plan.procedure && past.events.length > 0)
     return `runbook report ${formatRunArgument(at, cwd)}`
-  // If the abandoned run was a `runbook apply --only …`, suggest `runbook plan` with the same selection, because `runbook status`
-  // cannot be limited to a part of the cluster.
+  // After `runbook apply --only …`, suggest `runbook plan`, because `runbook status` does not support `--only`.
   const flags = isApply && plan.only ? getWithoutAndOnlyFlagValues(plan) : undefined
   const { file } = getRunAddress(run, cwd)
   return formatCommand(flags ? { verb: 'plan', file, flags } : { verb: 'status', file })

@@ -66,9 +66,8 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
 }
 
 /**
- * Lists the commands to kill. A host can be sent several commands at once, and the run's log learns only later which of them has
- * started (or never, if runbook was killed). So if the log shows no running command on a host, we list every unfinished command
- * that was sent to that host.
+ * Lists the commands to kill. The run's log can lag behind the hosts, especially if runbook was killed. So for a host with no
+ * running command in the log, we list every unfinished command that was sent to it.
  */
 function listCommandsToAbort(run: StoredRun, stepId: string | undefined): readonly OpenCommand[] {
   const possible = listPossiblyStartedCommands(run)

@@ -29,19 +29,16 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly replan?: boolean
   /** Prints only the plan's summary instead of every step. */
   readonly brief?: boolean
-  /** The file in which to save the new plan when `runbook resume --edited` or `runbook resume --replan` calls this command. */
+  /** The file in which to save the new plan. Set by `runbook resume --edited` and `runbook resume --replan`. */
   readonly savesAs?: string | undefined
   /**
-   * If true, playbook errors that merely point out a risk become warnings. Set when rolling back a stack to an earlier release,
-   * and when finishing an interrupted run with an unchanged playbook.
+   * True to downgrade playbook errors about risks to warnings. Used to roll back a stack, and to finish an interrupted run whose
+   * playbook is unchanged.
    */
   readonly toleratesRisks?: boolean
 }
 
-/**
- * Plans and applies a playbook, then prints the risks that the plan warned about. A caller that sets `toleratesRisks` has to
- * print those risks itself.
- */
+/** Plans and applies a playbook, then repeats the plan's warnings about risks. With `toleratesRisks`, the caller must print them. */
 export function apply(args: ApplyArgs, io: Io): Promise<number> {
   return args.toleratesRisks ? planAndApply(args, io) : reportingRisks('the apply', args, io, planAndApply)
 }
@@ -75,8 +72,8 @@ async function planAndApply(typed: ApplyArgs, io: Io): Promise<number> {
   const loaded = await load(playbook, io, prune, without, only)
   const resumed = { isResumed: true as const, ...(args.continuation && { continues: args.continuation }) }
   const topology = args.continues ? { ...loaded.topology, ...resumed } : loaded.topology
-  // Put the swarm managers that the saved plan excluded last. We then use the same manager as the saved plan did, even if a
-  // manager that comes earlier in the playbook has become available again.
+  // Use the same swarm manager as the saved plan did. Managers that the saved plan excluded go last, even if they are available
+  // again.
   const rank = (host: string) => Number(saved?.plan.without?.hosts.includes(host) === true)
   const spareManagers = loaded.spareManagers?.toSorted((a, b) => rank(a) - rank(b)) ?? []
   const validPlaybook = applyMayFailFlag(

@@ -385,8 +385,8 @@ async function verifyBackupSet(args: ReadArgs, io: Io): Promise<number> {
       (await readRepositoryHealth(opened.playbook, io)).damageFoundBy !== ''
     const isDamageKnown = explainDamage(backupSet) !== undefined || (await isRepositoryDamaged())
     const percent = args.readData ?? (isDamageKnown ? 100 : DEFAULT_READ_PERCENT)
-    // When reading 100% of the data, ignore the damage that earlier checks recorded for this backup. A partial read could miss
-    // the damaged data, so it must not clear that record.
+    // A check that reads all of the data replaces the damage found by earlier checks. A partial check must keep those results,
+    // because it could miss the damaged part.
     const checked = percent === 100 ? { ...backupSet, damage: {} } : backupSet
     const fileProblems = [
       ...(await failOnStoreError(findBackupProblems(opened, checked, log))),

@@ -105,8 +105,8 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   const marker = formatHiddenCommentMarker(forge, saved)
   const existingComment = await forge.find(marker)
   const { run, depend } = countStepsByForecast(getPlanReport(saved).forecasts)
-  // We want to comment on warnings that the pull request has introduced. We can identify those warnings only if the plan was
-  // compared with the base branch.
+  // A new warning deserves a comment even if the plan has no changes. To know that a warning is new, we need a comparison with
+  // the base branch.
   const isCompared = saved.edit !== undefined || args.base !== undefined
   const causesWarning =
     isCompared && saved.findings.some(({ finding, inherited }) => finding.severity !== 'note' && !inherited)
@@ -148,8 +148,7 @@ function renderComment(
     return isCommentOfPlan(forge, currentText, savedPlan, commit)
       ? currentText
       : renderApprovableComment(forge, savedPlan, commit)
-  // Do not let a plan that was made offline overwrite a comment whose plan reviewers can approve, unless that comment belongs to
-  // an earlier commit.
+  // Reviewers cannot approve a plan that was made offline. So it must not replace an approvable plan for the same commit.
   const approvable = readApprovalLine(currentText)
   const isCurrent =
     approvable && (approvable.commit === undefined || isSameCommit(approvable.commit, commit ?? ''))

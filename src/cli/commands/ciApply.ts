@@ -134,8 +134,8 @@ async function applyNewPlan(
 }
 
 /**
- * Saves an earlier CI job's unfinished run locally, so that it can be resumed. Throws if the merged commit does not reproduce the
- * run's plan, or if that plan is no longer approved.
+ * Prepares to resume the unfinished run of an earlier CI job, by saving it locally. Throws unless the run's plan matches the
+ * merged commit and is still approved.
  */
 async function prepareToContinue(
   args: CiApplyArgs,

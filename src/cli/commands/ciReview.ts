@@ -70,8 +70,8 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
   )
   io.err(`${environment}: ${headline}\n`)
   if (error) throw error
-  // If the plan is merely waiting, for example for approvals, let the CI job succeed: the status check that we posted shows the
-  // wait. A later approval may start a new job, and a failure of this job would then stay visible on the pull request.
+  // Do not fail the CI job just because the plan is waiting, for example for approvals. Our status check already shows that. A
+  // failed job would stay visible on the pull request, even after a later job has succeeded.
   const isLeftToCheck = isPosted && (refusal === 'unanswered' || refusal === 'locked')
   return refusal === undefined || isLeftToCheck ? exits.ok : exits[refusal]
 }

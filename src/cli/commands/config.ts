@@ -28,8 +28,8 @@ export async function config(
 }
 
 /**
- * Lists the playbooks that extend the same base playbook as `file`. `file` itself comes first, with its path exactly as given,
- * because that path is used to find the playbook's existing pull request comment.
+ * Lists the playbooks that share a base playbook with `file`. The first entry is `file` itself. Its path must stay exactly as
+ * given, because it identifies the playbook's pull request comment.
  */
 function listPlaybooksExtendingSameBase(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)

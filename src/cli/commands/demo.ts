@@ -69,7 +69,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     args.keep === undefined
       ? ['it left nothing behind', 'runbook sandbox up && cd sandbox']
       : ['the cluster is kept as a sandbox', `cd ${quote(relative(io.cwd, folder) || '.')}`]
-  // `npm run demo` runs in a checkout, whose command may not be installed yet.
+  // `npm run demo` runs from a Git checkout, so the user may not have installed the `runbook` command yet.
   const install =
     io.env.npm_lifecycle_event === 'demo' ? '\n  npm link    # installs the runbook command' : ''
   io.out(`

@@ -40,8 +40,8 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
   const hosts = [...new Set([...usedHosts(topology), ...lockableHosts(topology)])]
   const { facts, unreachable } = await readHostFaults(hosts, runtime, sessions)
   const activeFaults = listActiveFaults(facts, hosts)
-  // We also queried the hosts that have no role in the playbook, since they may have an injected fault too. But such a host may
-  // have been shut down permanently, so we do not count it as a problem if it does not answer.
+  // Do not complain about an unreachable host that has no role in the playbook, because it may be shut down for good. We queried
+  // such hosts only in case they still have an injected fault.
   const unansweredHosts = usedHosts(topology).filter(host => getObservedFaults(facts, host) === undefined)
   const plan = buildUndoFaultsPlan(validPlaybook, activeFaults, 'stop')
   const run = await executePlan(plan, runtime, {

@@ -166,7 +166,7 @@ function requireUsableForService({ where, json, timeout }: ExecArgs, io: Io): vo
     )
 }
 
-/** The input travels in one message, which the host's shell holds in memory. */
+/** Size limit for piped input. The input is sent as one message, which the host's shell has to hold in memory. */
 const MAX_INPUT_MIB = 4
 
 /**

@@ -150,7 +150,7 @@ async function createTerminal(session: Session, container: string, Cmd: readonly
   throw new CommandError('failed', `Docker did not start the command: ${sanitizeOutput(reason)}`)
 }
 
-/** Returns a stream that passes on what follows an HTTP header, and emits `header` at the header's end. */
+/** Returns a stream that strips the HTTP header and writes the body to `target`. Emits 'header' when the header has ended. */
 function skipHttpHeader(target: Writable): Writable {
   let header = Buffer.of()
   return new Writable({
@@ -168,7 +168,7 @@ function skipHttpHeader(target: Writable): Writable {
   })
 }
 
-/** Sends a request to the Engine API: a POST if it has a body. */
+/** Calls the Docker Engine API. Uses POST if there is a body, and GET if not. */
 export async function callEngine(session: Session, path: string, body?: Json): Promise<Json | undefined> {
   const post = body === undefined ? [] : ['--header', 'Content-Type: application/json', '--data-binary', '@-']
   const argv = [...SOCKET_CURL.split(' '), '--silent', ...post, `http://localhost/${path}`]

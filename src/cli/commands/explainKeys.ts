@@ -20,8 +20,7 @@ interface Key {
 /** Renders the docs of a key such as 'ucp.managers', 'hosts.m1.site', 'file' (of a step) or 'drill.phases[0].fault'. */
 export function renderKeyDocs(topic: string, width: number): readonly string[] {
   const words = topic.replaceAll(/\[\d*\]/g, '').split('.')
-  // The user may omit the start of the key's path. So try the path as typed, then as a top-level playbook key, then as a key of a
-  // step, and finally as a key of a drill file.
+  // The user may abbreviate the key's path, such as 'file' for 'playbook.steps.file'. Try each possible prefix.
   for (const [file = '', ...path] of [
     words,
     ['playbook', ...words],
@@ -54,16 +53,12 @@ export function listKeyPaths(): readonly string[] {
 function findKeysBelow({ node }: Key, word: string, schema: Schema): readonly Key[] {
   const keys = listKeys(node, schema).filter(({ name }) => name === word)
   const { additionalProperties: entry } = node
-  // Some maps have user-chosen keys, such as the host names under `hosts`. In such a map, any word that the schema does not know
-  // is taken to be a user-chosen key.
+  // In a map with user-chosen keys, such as the host names under `hosts`, any word is a valid key.
   if (keys.length > 0 || typeof entry !== 'object') return keys
   return [{ name: word, node: resolveNode(entry, schema), isRequired: false }]
 }
 
-/**
- * Lists the keys that a schema node allows, including the keys of all its `oneOf` variants. For a list, or a map with user-chosen
- * keys, lists the keys of its entries instead.
- */
+/** Lists the keys that a schema node allows, in any of its `oneOf` variants. For a collection, lists the keys of its entries. */
 function listKeys(node: SchemaNode, schema: Schema): readonly Key[] {
   const entry = node.items ?? node.additionalProperties
   if (node.properties === undefined && typeof entry === 'object')
@@ -89,7 +84,7 @@ function listValues(node: SchemaNode): readonly string[] {
   return (node.enum ?? (node.const === undefined ? [] : [node.const])).map(formatInlineYaml)
 }
 
-/** The schema allows a string for most actions. Unless the action has a short form, that string must be an expression. */
+/** Describes a key's type for the user. Many actions accept a string only if it is an expression that returns a map. */
 function describeType(name: string, node: SchemaNode, schema: Schema): string {
   const type = [node.type ?? 'object'].flat().join()
   const action = `${name}Action`

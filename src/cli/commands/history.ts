@@ -36,7 +36,7 @@ export async function history(args: HistoryArgs, io: Io): Promise<number> {
   await using connection = await openHostSessions(topology, folder, io)
   if (stack !== undefined) return await printReleases(topology, stack, json, connection, io)
   const code = await printAuditHistory(topology, json, connection.sessions, io)
-  // Omit the stacks' releases from JSON output, because programs that parse it expect every line to be an audit log entry.
+  // With `--json`, every line must be an audit log entry, so omit the stacks' releases.
   for (const { name } of json ? [] : (topology.stacks ?? []))
     await printReleases(topology, name, json, connection, io)
   return code

@@ -80,7 +80,7 @@ export function playbookNameFromPath(path: string): string {
 const parseInventory = (text: string): Inventory | ParseError =>
   YAML_START.test(text) ? readYamlInventory(text) : parseIniInventory(text)
 
-/** Names that Ansible passes over in an inventory folder: its default `inventory_ignore_extensions`, and folders of variables. */
+/** Files that Ansible ignores in an inventory folder: its default `inventory_ignore_extensions`, and the variable folders. */
 const NOT_AN_INVENTORY =
   /^\.|^(group_vars|host_vars|vars_plugins)$|(~|\.(pyc|pyo|swp|bak|rpm|md|txt|rst|orig|ini|cfg|retry))$/
 
@@ -178,8 +178,8 @@ export function createExampleInventoryWithVars(
     ...groupVarsPaths.filter(path => !isKnownGroup(getGroupOrHostName(path))),
     ...hostVarsPaths.filter(path => !inventory.hosts.has(getGroupOrHostName(path))),
   ]
-  // The user's real hosts may belong to the groups that we skipped. So if a skipped file contains Ansible Vault data, we must
-  // assume that it can override any variable.
+  // A skipped file may still apply to the user's real hosts. If it is encrypted with Ansible Vault, we cannot see which variables
+  // it sets, so assume that it can override any variable.
   const encrypted = unread
     .flatMap(listVarsFiles)
     .filter(path => JSON.stringify(readText(path)).includes('$ANSIBLE_VAULT'))

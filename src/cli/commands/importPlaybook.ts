@@ -107,8 +107,8 @@ export function importAnsiblePlaybook(
       ...(options.invalid && { invalid: options.invalid }),
     })
     if ('message' in result || isLocal) return result
-    // Without an inventory, we generate example hosts for each group that the playbook mentions. We learn those groups only by
-    // converting the playbook, so convert it again whenever new groups turn up.
+    // Without an inventory, we need example hosts for every group that the playbook uses. Converting may reveal more groups, so
+    // repeat the conversion until it finds no new group.
     const more = [...result.namedGroups].filter(([name, size]) => size > (groups.get(name) ?? 0))
     if (!sources && more.length > 0) return convert(new Map([...groups, ...more]), false)
     return result.isLocal ? convert(groups, true) : result

@@ -38,7 +38,7 @@ import type { SopsFile } from '../../import/ansible/vaultFiles.ts'
 export interface RepositoryArgs {
   readonly file: string
   readonly inventory?: string
-  /** The variables that Ansible's encrypted files set, with `*` as a wildcard. */
+  /** The names of the variables in Ansible Vault files. `*` is a wildcard. */
   readonly vaultVars?: string
   readonly out?: string
   readonly force: boolean
@@ -201,8 +201,8 @@ export async function importRepository(args: RepositoryArgs, io: Io): Promise<nu
 }
 
 /**
- * Writes the converted files, and returns the paths that did not exist before. Without `force`, throws before writing anything if
- * an existing file's content would be lost.
+ * Writes the converted files, and returns the paths of the new files. Overwriting different content requires `force`. That is
+ * checked before anything is written.
  */
 function writeLayout(
   { files, templates }: Layout,

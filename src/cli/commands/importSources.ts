@@ -55,7 +55,7 @@ export function nameInventory(sources: readonly string[]): NamedInventory {
   return { name: names.find(name => !/^(hosts|inventory|inventories|main)$/.test(name)) ?? 'hosts', sources }
 }
 
-/** Looks where Ansible's manual puts inventories: beside the playbooks, or as files or folders in `inventories`. */
+/** Finds Ansible inventories in their usual locations: next to the playbooks, and in folders such as `inventories`. */
 export function listAnsibleInventories(root: string, io: Io): readonly NamedInventory[] {
   const isInventoryFile = (path: string): boolean =>
     /(^[^.]+|\.(ini|ya?ml|json))$/.test(basename(path)) &&
@@ -80,8 +80,8 @@ export function listAnsibleInventories(root: string, io: Io): readonly NamedInve
 }
 
 /**
- * When a repository has several inventories, finds the variables that some hosts have and other hosts lack. The converted
- * playbook must not assume that such a variable is defined.
+ * Finds the variables that are defined for some hosts but not for all, across several inventories. The converted playbook must
+ * not rely on these variables.
  */
 export function findUnevenNames(
   inventories: readonly NamedInventory[],

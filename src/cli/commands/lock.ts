@@ -58,7 +58,7 @@ function mergeHostsWithSameLease(leases: readonly HostLease[]): readonly HostLea
   return [...groups.values()]
 }
 
-/** The lock times differ slightly between the hosts of one run. */
+/** Returns a key for grouping hosts that have the same lock. Times are left out, because they differ slightly between hosts. */
 function identifyLeaseIgnoringTimes({ state, holder, ageSeconds }: HostLease): string {
   const hasAge = ageSeconds !== undefined
   return state === 'free' ? state : JSON.stringify([state, { ...holder, since: '', ttlSeconds: 0 }, hasAge])

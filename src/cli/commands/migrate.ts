@@ -30,7 +30,7 @@ import type { MigrationOptions } from '../../workflow/runs/migrationOptions.ts'
 import { loadPlaybookToApply, type ValidPlaybook } from '../../workflow/observe/load.ts'
 
 interface DestinationArgs extends MigrationOptions {
-  /** Playbook of the DTR to migrate from. With `--from`, it is the playbook of the destination registry instead. */
+  /** The playbook of the DTR to migrate from. With `--from`, the playbook of the destination registry. */
   readonly file: string
   /** Destination of the migration: a registry URL, or the path of a playbook for the open-source registry. */
   readonly to?: string

@@ -105,7 +105,7 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
       'nothing was changed; this is a fault of runbook itself, please report it with the playbook',
     )
   const pending = listPendingSteps(report)
-  // A plan ends with steps that just check whether services answer requests. These steps change nothing, so do not count them.
+  // The final steps of a plan only test that services respond. They change nothing, so they do not count as work.
   const hasWork = pending.some(({ kind }) => kind !== 'service.answer' && kind !== 'stack.answer')
   for (const { title } of hasWork ? [] : listStepsKnownToBeDue(observation))
     io.err(`warning: a client is not served, so this check would fail: ${title}\n`)
@@ -116,8 +116,8 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
 }
 
 /**
- * Lists the steps that are certain to run. We recompute this from all query results, because a saved plan omits the results that
- * can change at any moment, such as whether a service answers requests.
+ * Lists the steps that are certain to run. We cannot use the saved plan for this, because it omits volatile state, such as
+ * whether a service responds.
  */
 function listStepsKnownToBeDue({ plan: compiled, facts }: Observation): readonly Step[] {
   const due = forecastPlan(compiled, facts).filter(({ will }) => will === 'run')

@@ -45,8 +45,8 @@ export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io
   return repeatCommandOfRun({ ...flags, dryRun }, run, io).catch((error: unknown) => {
     if (error instanceof Unapproved)
       throw new CommandError(error.exit, error.message, adviseOnSigning(args, run, io))
-    // If the new plan is refused, we suggest abandoning the run, except where there is a better way out. A migration is undone
-    // with `runbook migrate back`, a reset gives its own advice, and after `--edited` the user can correct the playbook.
+    // If the new plan is refused, suggest abandoning the run. Three cases have a better way out: a migration can be reversed, a
+    // reset prints its own advice, and after `--edited` the user can correct the playbook.
     const hasOwnAdvice =
       args.continuation !== undefined || origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
     if (!(error instanceof CommandError) || error.exit !== 'refused' || hasOwnAdvice) throw error
@@ -56,8 +56,8 @@ export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io
 }
 
 /**
- * A run started by `runbook ci apply` always used the approval rules of some git branch, but older versions of runbook did not
- * store which branch. For such a run, throws unless the user names the branch.
+ * Throws if we cannot tell which Git branch has the approval rules for this run. Older versions of `runbook ci apply` did not
+ * store the branch, so the user has to name it.
  */
 function requireKnownRules(args: ReplanArgs, { at, origin }: StartedRun, io: Io): void {
   if (!origin.reviewed || origin.approvalBranches || listApprovalBranches(args, io).length > 0) return

@@ -63,8 +63,8 @@ async function holdAndRestore(typed: RestoreArgs, io: Io): Promise<number> {
       'restore the whole backup, or single volumes with --volume',
     )
   const only = parseScopeFlags(typed, playbook)
-  // Before restoring, we normally copy any missing backups into the backup store. Skip this within `runbook repair`, which has
-  // already looked for backups, and with `--from`, where we must not contact the other environment's hosts.
+  // Copy any missing backups into the backup store first. `runbook repair` has already done this. With `--from`, we cannot do it,
+  // because we must not contact the other environment's hosts.
   const mustListStores = !typed.stage && typed.from === undefined
   const fetchArgs = { ...typed, namedBackup: typed.set, yes: typed.yesName === playbook.topology.name }
   const backupFolder = mustListStores ? await gatherBackups(playbook, fetchArgs, io) : typed.backupFolder
@@ -130,9 +130,9 @@ async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
 }
 
 /**
- * Returns the machines of the backed-up cluster that are gone. We try each old machine over SSH, because NAT or a firewall may
- * hide it from the new hosts. A machine that may still be running is not treated as lost, because this playbook could be a copy
- * of the playbook of a cluster that is still in use.
+ * Returns the backed-up cluster's machines that are gone. We test each machine over SSH from here, because NAT or a firewall may
+ * hide it from the new hosts. When in doubt, a machine does not count as gone: the user may be restoring a copy of a live
+ * cluster.
  */
 async function findLostMachines(
   playbook: ValidPlaybook,

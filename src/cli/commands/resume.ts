@@ -104,7 +104,7 @@ async function resumeRun(
   const runsDir = resolvePath(io.cwd, args.runsDir)
   const { at, plan, origin, past } = storedRun
   rememberFlagsOfRun(origin)
-  // Registry garbage collection makes the registry read-only while it runs. So if a resumed collection fails, always roll back.
+  // A failed garbage collection would leave the registry read-only, so always roll it back.
   const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure
   if (origin.fetched) {
     const stepsAhead = listStepsThatResumeMayRun(storedRun, onFailure)
@@ -143,8 +143,8 @@ async function resumeRun(
       const isRefused = (await planRunAgain(storedRun, io)).isAccepted === false
       return formatCommand(isRefused ? { verb: 'status', file: apply.file } : apply)
     }
-    // If the playbook has changed since the run started, we suggest another `runbook apply` afterwards. That does not suit a
-    // one-off task (`procedure: true`), because a new apply would repeat all of its steps.
+    // Suggest another `runbook apply` if the playbook was edited during the run. Never do so for a one-off task (`procedure:
+    // true`), because all of its steps would run again.
     const isApplyOutdated = changes.length > 0 && origin.by === undefined && !plan.procedure
     const code = await runLocked({
       plan,
@@ -249,8 +249,8 @@ function parseAssumptions(flag: string | undefined, { at, plan }: StoredRun): As
 }
 
 /**
- * Splits the values of `--assume`, by which the user states the outcome of interrupted steps. The user may name every step for
- * which runbook demands a decision, such as a failed HTTP request. Without `--edited`, at most one further step may be named.
+ * Sorts the `--assume` values, which state the outcome of interrupted steps. Any number of them may be for steps that need the
+ * user's decision, such as failed HTTP requests. Without `--edited`, just one may be for an ordinary step.
  */
 function splitAssumptions(assumed: Assumptions, run: StoredRun) {
   const asked = new Set(listRequestsToDecide(run).map(({ id }) => id))
@@ -270,8 +270,8 @@ function splitAssumptions(assumed: Assumptions, run: StoredRun) {
 const isRescueOrAlwaysStep = ({ cleanup }: Step): boolean => cleanup !== undefined
 
 /**
- * Lists the steps that resuming could execute. This is normally just the unfinished steps. But after cleanup steps (`rescue` or
- * `always`) have run, finished steps may run again too.
+ * Lists the steps that resuming could execute. This can include finished steps, which may be repeated after a `rescue` or
+ * `always` step.
  */
 function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefined) {
   const { steps } = run.plan

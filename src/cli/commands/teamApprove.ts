@@ -58,9 +58,8 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
 }
 
 /**
- * Prints a change request's current plan, and throws unless this is the plan that the approver means to sign. A new plan
- * may have replaced the one they read. In that case they must confirm at the prompt, pass the new plan's digest, or
- * have seen the new plan with `team show` (`shownDigest`).
+ * Prints a change request's current plan, and makes sure that the approver is signing the plan that they read. If the plan has
+ * been replaced since, we need a confirmation: at the prompt, by the new digest, or by a view with `runbook team show`.
  */
 export async function requirePlanSeen(
   change: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'> & { readonly shownDigest?: string | undefined },

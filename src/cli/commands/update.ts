@@ -48,8 +48,8 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
   // Load each playbook the normal way first, so that syntax errors are reported as in every other command.
   for (const path of playbooks.filter(one => listGitSources(one, []) === undefined)) {
     const name = relative(io.cwd, path)
-    // When updating a whole folder, skip an invalid playbook that has no `hosts` key. Its `hostsFrom` file often does not exist
-    // yet, and that should not block the update of the other playbooks.
+    // One invalid playbook should not block the update of a whole folder if its hosts come from another file (`hostsFrom`). That
+    // file often does not exist yet.
     if (isFolder && !hasTopLevelKey(path, 'hosts'))
       io.err(
         `warning: ${name} is left out, since it has errors; ${formatCommand({ verb: 'validate', file: name })} shows them\n`,
@@ -109,8 +109,8 @@ function hasTopLevelKey(path: string, key: string): boolean {
 }
 
 /**
- * Decides whether to keep the old runbook.lock entries that we did not fetch this time. We keep them all if any playbook in the
- * folder is unreadable or includes a git source that we did not fetch, because that playbook might need any of the entries.
+ * Returns the old runbook.lock entries that may still be needed. If we have not fetched every git source of every playbook in the
+ * folder, we cannot tell which entries are unused, and keep them all.
  */
 function listOldPinsToKeep(oldPins: Pins, fetchedPins: Pins, playbooks: readonly string[]): Pins {
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))

@@ -73,9 +73,9 @@ export async function validate(
 }
 
 /**
- * Lists the combinations of file and inventory to validate for one file:
- * - A playbook without hosts is validated once with each of its inventories.
- * - A base playbook is validated through each playbook that extends it, except those that are already on the command line.
+ * Lists the pairs of file and inventory that are needed to validate `file`:
+ * - A playbook without hosts is validated with each of its inventories.
+ * - A base playbook is validated as part of each playbook that extends it. Files on the command line are not listed again.
  * - A drill is validated with each inventory of its playbook.
  */
 async function listTargets(

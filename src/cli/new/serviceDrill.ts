@@ -1,5 +1,5 @@
-// Generates drills for the systemd services declared under `services:`. There are three: the service loses its data on all hosts,
-// one host's instance stops, or the instances fail in each of the ways that `runbook apply` can repair.
+// Generates drills for the systemd services declared under `services:`. There are three scenarios: data loss on all hosts, one
+// stopped instance, and a series of failures that `runbook apply` can repair.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder, listBackedUpServices } from '../../products/customServices/data.ts'
@@ -58,8 +58,8 @@ export const describeMemberFailures = ({ name }: CustomService): string =>
   `One member of ${name} loses its data, then each member stops in turn`
 
 /**
- * Formats a drill in which a service's instances fail in several ways. Together with the data loss drill, it exercises every
- * command in the service's declaration except `leader` and `handOver`.
+ * Formats a drill in which a service's instances fail in several ways. This drill and the data loss drill together test all of
+ * the service's commands, except `leader` and `handOver`.
  */
 export function formatMemberFailuresDrill(service: CustomService, name: string, cluster: string): string {
   const [first, ...others] = service.members.map(({ host }) => host)

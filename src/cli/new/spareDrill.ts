@@ -48,8 +48,8 @@ function listConstraints(topology: Topology): readonly string[] {
  */
 async function askSpareHosts(topology: Topology, ask: Ask) {
   const constraints = listConstraints(topology)
-  // A swarm service with the constraint `node.hostname == NAME` can run only on a host with that name. So the spare hosts must
-  // reuse the names in such constraints.
+  // Swarm services can be pinned to a host with `node.hostname == NAME`. The spare hosts must reuse those host names, or such
+  // services could not start.
   const pinned = constraints.flatMap(constraint => /^node\.hostname\s*==\s*(\S+)/.exec(constraint)?.[1] ?? [])
   const pick = (hosts: readonly string[], spare: string): readonly string[] =>
     hosts.some(host => pinned.includes(host)) ? hosts.filter(host => pinned.includes(host)) : [spare]
@@ -78,8 +78,8 @@ async function askSpareHosts(topology: Topology, ask: Ask) {
 }
 
 /**
- * A stack's `client` check may point at the original cluster. If a drill cannot redirect that check to the restored copy, it
- * skips the check. Returns a TODO comment that asks the user to supply such checks for the copy.
+ * Returns a TODO comment that asks the user for the missing `client` checks of a restored copy. A drill has to skip any check
+ * that would reach the original cluster.
  */
 function formatClientTodos(
   original: Topology,
@@ -118,8 +118,7 @@ export async function askSparePlaybook(
   const { ssh, varsFiles, vars } = original
   const isInventory = topology.inventory !== undefined
   const sections = {
-    // If the original uses an inventory, we generate a second inventory. Inventories do not inherit from each other, so copy
-    // these settings.
+    // The generated file is an inventory if the original has one. Inventories cannot inherit settings, so copy them.
     ...(isInventory && { ...(ssh && { ssh }), ...(varsFiles && { varsFiles }), ...(vars && { vars }) }),
     ...(ucp && {
       ucp: { managers, workers: workers.slice(dtr ? 1 : 0), ...removeKeys(ucp, 'certificates', 'keepNodes') },

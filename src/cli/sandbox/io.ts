@@ -73,9 +73,8 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   }
 
   const addCommands = async (steps: readonly Step[]): Promise<void> => {
-    // The server simulates the user's commands in the steps that we send it. If the playbook makes HTTP requests, any
-    // user-defined step might read a response, so send those steps too. Omit `waitFor` steps, because the server would then
-    // assume that they pass.
+    // Tell the sandbox server which steps to simulate. Besides commands, it needs every step that might read an HTTP response.
+    // Leave out `waitFor` steps, because the server would assume that they pass.
     const hasRequests = steps.some(({ kind }) => kind === 'step.http')
     const mayReadAnswer = (step: Step): boolean =>
       hasRequests && isPlaybookAction(step) && step.kind !== 'step.waitFor'

@@ -11,8 +11,8 @@ export function withSandboxLabel(io: Io): Io {
   const { page = io.out, terminal } = io
   let lines = 0
   let endsWithNext = false
-  // Print the label again if it may have scrolled out of view. Our line count misses wrapped lines and the progress display, so
-  // do this once half a screen has been printed.
+  // Repeat the sandbox label before it scrolls out of view. We do so after half a screen, because our line count misses wrapped
+  // lines and the progress display.
   const repeatLabel = () => terminal && lines > terminal.stream.rows / 2 && printLabel()
   const count = (write: Io['out']) => (text: string) => {
     lines += text.split('\n').length - 1
