@@ -48,8 +48,8 @@ export function measureCriticalPath(
   // Remember the steps already on the path. Two steps with identical timestamps could otherwise cause an endless loop.
   const visited = new Set<StepTiming>()
   for (const holders of timingsByResource.values()) holders.sort((a, b) => a.endedMs - b.endedMs)
-  // Returns the last step that used a host or lock before the given time. Later steps are dropped from the list, because
-  // the critical path is traced backwards in time and will not need them again.
+  // Returns the last step that used a host or lock before the given time. We trace the path backwards in time, so later steps are
+  // no longer needed and can be discarded.
   const findPreviousHolder = (resource: string, beforeMs: number): StepTiming | undefined => {
     const holders = timingsByResource.get(resource) ?? []
     holders.length = holders.findLastIndex(holder => !(holder.endedMs > beforeMs || visited.has(holder))) + 1

@@ -37,13 +37,10 @@ function escapeStepLabels(step: Step): Step {
   return title === step.title && section === step.section ? step : { ...step, title, section }
 }
 
-/**
- * Caches the escaped copy of each report. Other caches use the report object as their key, so they would miss if every call
- * returned a new copy.
- */
+/** Caches the escaped copy of each report. The copy must keep its identity, because other caches use it as their key. */
 const escapedReports = new WeakMap<PlanReport, PlanReport>()
 
-/** Returns the report as every view for people shows it: with escaped texts, and with numbered steps. */
+/** Prepares a report for display, by escaping its texts and numbering its steps. */
 export function escapeReportForDisplay(report: PlanReport): PlanReport {
   return escapedReports.getOrInsertComputed(report, () => withStepNumbers(escapeReport(report)))
 }

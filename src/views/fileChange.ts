@@ -40,8 +40,8 @@ export function listFileChanges(step: Step, currentFiles: CurrentFiles): readonl
 }
 
 /**
- * Returns the check of a step that edits a line in a file, if a diff may be shown for the edit. A new line that contains a secret
- * or a run-time value gets no diff, because the old line that it replaces may contain an old secret.
+ * For a step that edits one line of a file, returns the check from which we build the diff. Returns undefined if the new line has
+ * a secret or a run-time value, because the diff could then reveal an old secret.
  */
 export function findLineEditCheck({ goal }: Step): Check | undefined {
   return goal.find(({ fact, args }) => isFact(fact, 'step.line') && isObject(args) && !('value' in args))
@@ -67,9 +67,8 @@ export function diffFileWithSecretsMasked(
 }
 
 /**
- * Returns the diff of a file edit for readers who are not allowed to see the file on the host. The diff has no context lines, and
- * hides every line that is not in `ownText`, the text that the playbook supplies. Any other line, even a line that the edit
- * partly changes, may contain a secret that our masking patterns miss.
+ * Returns a diff that reveals nothing of the host's file. It shows only the lines in `ownText`, which come from the playbook. Any
+ * other line may contain a secret that our masking misses, even a line that the edit partly changes.
  */
 export function diffOwnLinesOnly(
   path: string,
@@ -166,10 +165,7 @@ function isOwnerOnlyMode(mode: string): boolean {
   return !/[4-7]/.test(mode.slice(-2))
 }
 
-/**
- * True if a built-in step generates this file and the file contains secrets. Reviewers are shown the playbook's settings instead
- * of such a file.
- */
+/** True for a file with secrets that runbook generates itself. Reviewers see the playbook's settings, and not this file. */
 export function isGeneratedWithSecret({ kind }: Step, content: Value): boolean {
   return !kind.startsWith('step.') && hasSecret(content)
 }

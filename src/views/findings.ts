@@ -41,9 +41,8 @@ export const hasErrors = ({ findings }: Pick<PlanReport, 'findings'>): boolean =
   findings.some(({ finding }) => finding.severity === 'error')
 
 /**
- * Prepares a plan that is printed right before the command checks it. If the plan has errors, the refusal lists them, so the plan
- * does not.
- * @param keepsWarnings false to leave out the warnings and notes of a refused plan too; the next plan shows those that remain
+ * Hides a plan's errors, so that they are not printed twice. The refusal that follows the plan lists them.
+ * @param keepsWarnings false to also hide a refused plan's warnings and notes, which the next plan will show
  */
 export function leaveErrorsToRefusal(report: PlanReport, keepsWarnings: boolean): PlanReport {
   if (!hasErrors(report)) return report

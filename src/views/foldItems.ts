@@ -6,9 +6,8 @@ import { escapeToOneLine } from '../plan/visible.ts'
 import type { Event } from '../run/event.ts'
 
 /**
- * If a loop's items are not known until the run, the approved plan has one template step, and the run executes a separate step
- * for each item. Progress views show the approved plan, so `foldItems` rewrites each item's events as events of the
- * template step. `getTitle` names the current item while the loop runs, and the loop's items once it has ended.
+ * Makes a loop appear as a single step in progress views. The run has a separate step for each item, but the views show the
+ * approved plan, which does not. `foldItems` rewrites the events accordingly, and `getTitle` adds item names to the title.
  * @param past the run's earlier events, if the run is being resumed
  */
 export function createItemFolder(past: readonly Event[], redact: (text: string) => string) {

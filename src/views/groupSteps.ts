@@ -24,10 +24,10 @@ interface TitleTemplate {
 }
 
 /**
- * Groups steps of the same kind and title, so that each group can be printed as one line. Steps are not grouped if an
- * irreversible step or another section lies between them, because the printed order would then be misleading.
+ * Groups steps of the same kind and title, so that each group can be printed as one line. A group never spans an irreversible
+ * step or another section, because the printed order would be misleading.
  * @param distinguish returns an extra grouping key for a step
- * @param mergesBulkActions true to also group many steps that do the same to different things, such as 'Copy volume NAME'
+ * @param mergesBulkActions true to also group titles that differ only in a name, such as 'Copy volume NAME'
  */
 export function groupSteps(
   plan: Plan,
@@ -46,8 +46,8 @@ export function groupSteps(
   let section: string | undefined
   const names = new Set<string>()
   /**
-   * Stops adding steps to the groups that do not include this host yet. Otherwise a host that runs later could join an earlier
-   * group, and would be printed above this host.
+   * Closes the groups that do not include this host. This keeps the printed order correct: a host that runs later cannot join a
+   * group that is printed above this host.
    */
   const closeLinesWithout = (host: string): void => {
     for (const [key, { hosts, name }] of open) {
@@ -89,8 +89,8 @@ const VIA_PREFIX = 'via '
 const RESOURCE_NAME = /(?<=\b(?:volume|stack|service) )[^\s:,;]+(?: \([^)]*\))?/
 
 /**
- * Splits a title such as 'Copy volume shop_db' around the name of the volume, stack or service. Steps whose printed lines differ
- * only in that name and in their host get the same `lineKey`.
+ * Splits a title such as 'Copy volume shop_db' around the name of the volume, stack or service. Steps with the same `lineKey` can
+ * be merged into one line.
  */
 function splitTitleAtResourceName(step: Step) {
   const deservesOwnLine = isPlaybookAction(step) || step.risk === 'irreversible'
@@ -160,7 +160,7 @@ function summarizeStepsDifferingInHost(plan: Plan, steps: StepGroup['steps']): S
     title += part
   }
   const hostNames = [...new Set(steps.map(({ host }) => host))]
-  // Keep the hosts in plan order if they run one after another, or if the title lists one value per host in that order.
+  // Do not sort the hosts if their order matters. It does when they run in turn, and when the title has one value per host.
   const takeTurns =
     isPlaybookAction(steps[0]) &&
     steps.length <= MAX_HOSTS_IN_TURN_ORDER &&

@@ -15,8 +15,8 @@ export function explainHeldHosts(failed: Step, failure: Failure, plan: Plan, run
   if (!isPlaybookAction(failed) || failed.kind === 'step.assert') return []
   const isTimeout = failure.why === 'timeout' || (failure.why === 'goal-not-met' && 'awaited' in failure)
   if (!isTimeout && failure.why !== 'exit') return []
-  // A command can have its own timeout, for example while it waits for a lock that a blocked host holds. So a non-zero exit code
-  // can be a sign of the deadlock too. We suspect that only if the blocked host's previous step was a `waitFor`.
+  // A failed command can also be a sign of the deadlock, because it may have hit its own timeout. We consider that only if the
+  // blocked host has just finished a `waitFor` step.
   const held = listStepsHeldFor(failed, plan, run).filter(
     ({ previous }) => isTimeout || previous.kind === 'step.waitFor',
   )
@@ -29,7 +29,7 @@ export function explainHeldHosts(failed: Step, failure: Failure, plan: Plan, run
   ]
 }
 
-/** Lists the steps that other hosts could not start because the failed host had not yet finished the preceding step. */
+/** Lists the steps on other hosts that are blocked, waiting for the failed host to catch up. */
 function listStepsHeldFor(failed: Step, { steps }: Plan, run: Run) {
   const byId = new Map(steps.map(step => [step.id, step]))
   const isDone = ({ id }: Step): boolean => run.steps.get(id)?.state === 'done'
@@ -37,8 +37,7 @@ function listStepsHeldFor(failed: Step, { steps }: Plan, run: Run) {
     needs.flatMap(id => byId.get(id) ?? []).flatMap(need => (need.barrier ? listNeeded(need) : need))
   const unfinished = steps.filter(step => step.host === failed.host && !isDone(step))
   const unfinishedWork = new Set(unfinished.map(stepIdWithoutHost))
-  // Consider just the steps that the failed host also runs. Any other step waits for the failed host even with `lockstep: never`,
-  // so suggesting that setting would not help.
+  // Consider only the steps that the failed host also runs. We are going to suggest `lockstep: never`, which unblocks no others.
   const candidates = steps.filter(
     step => step.host !== failed.host && !isDone(step) && unfinishedWork.has(stepIdWithoutHost(step)),
   )

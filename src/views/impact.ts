@@ -38,7 +38,7 @@ export interface ImpactLine {
   readonly gist?: string
 }
 
-/** Returns the sentences with which a plan begins, or '' if its steps say enough. */
+/** Returns the summary at the top of a plan, or '' if the plan needs none. */
 export function summarizeChanges({ plan, facts, overview, describer, unseen }: PlanReport): string {
   return unseen ? '' : escapeToOneLine(describer?.summarize(plan, facts, overview) ?? '')
 }
@@ -101,8 +101,7 @@ function listEffects(report: PlanReport, folds: boolean): readonly ImpactLine[] 
   const hasOwnCommands = changes.some(
     ({ steps: [step] }) => ['step.command', 'step.http'].includes(step.kind) && step.risk === 'none',
   )
-  // Assume that an irreversible user-defined step may also interrupt a service. A playbook can declare only one risk per
-  // step, so its author had no way to state both.
+  // A playbook can declare only one risk per step. So a user's step that is marked irreversible may cause downtime too.
   const mayInterrupt = irreversible.some(({ steps: [step] }) => isPlaybookAction(step))
   const withoutUndo = changes
     .filter(entry => !irreversible.includes(entry))
@@ -133,7 +132,7 @@ function listEffects(report: PlanReport, folds: boolean): readonly ImpactLine[] 
   ]
 }
 
-/** Names the removals that a rollback would not undo. A rollback goes backwards, and stops at the first step without an undo. */
+/** Lists the removals that a rollback cannot undo. A rollback works backwards, and cannot get past a step that has no undo. */
 function describeRollbackLimit(report: PlanReport, changes: readonly OutlineEntry[]): readonly string[] {
   const blocking = changes.flatMap(({ steps }) => steps).filter(step => stopsRollback(step) && !isUndo(step))
   const getPosition = ({ id }: Step): number => getStepPosition(report.plan, id)
@@ -194,7 +193,7 @@ function mergeLinesByLabel(lines: readonly ImpactLine[]): readonly ImpactLine[] 
 }
 
 function listIrreversible(report: PlanReport, entries: readonly OutlineEntry[]): readonly ImpactLine[] {
-  // The first sentence of the plan says who leaves, so the many steps of a departure need no titles here.
+  // Removing a cluster member takes many steps. The plan's summary already names the member, so we need not list each step.
   const departures = entries.filter(({ steps: [step] }) => report.describer?.removesMember(step))
   const mergesDepartures = departures.length > 1 && summarizeChanges(report) !== ''
   const getKey = (entry: OutlineEntry): string => {
@@ -233,7 +232,7 @@ function formatStepGroupWithHosts(report: PlanReport, group: OutlineEntry): stri
   const { title, hosts, steps } = group
   const [step] = steps
   const isUserDefined = isPlaybookAction(step)
-  // For a cluster-wide step, the host it runs on is irrelevant.
+  // Omit the host for a cluster-wide step, since it does not matter where that step runs.
   const hostNote = isUserDefined || shouldAppendHostsToGroupTitle(group) ? ` on ${hosts}` : ''
   // Also show the state that a user-defined step should reach, because its free-text title may not say what it does.
   const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []
@@ -272,7 +271,7 @@ function listQuorumChanges(report: PlanReport): readonly ImpactLine[] {
   return groupBy(lines, ({ text }) => text).map(group => ({ ...group[0], label: joinLabels(group) }))
 }
 
-/** Returns '' for a quorum that is complete, and stays as it is. */
+/** Describes how the plan changes a quorum. Returns '' if all members are up and nothing changes. */
 function describeQuorumChange(before: Margin, after: Margin): string {
   const [from, to] = [describeQuorumState(before), describeQuorumState(after)]
   const areAllUp = [before, after].every(({ up, members }) => members > 0 && up === members)

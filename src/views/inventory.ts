@@ -10,8 +10,8 @@ export interface InventoryHost extends Omit<Host, 'password' | 'sudo'> {
   /** Additional OpenSSH options that follow from the playbook's settings. */
   readonly settings: readonly SshSetting[]
   /**
-   * `HostName`, plus the options that the user's SSH config sets for the host's address. The exported `Host` entry is keyed by
-   * the host's name instead of its address, so it must repeat these options.
+   * `HostName` and the host's options from the user's SSH config. We must repeat those options, because the user's config matches
+   * the host's address, while our entry is for its name.
    */
   readonly inherited: readonly SshSetting[]
 }

@@ -95,7 +95,7 @@ export function wrapText(text: string, width: number, hangingIndent = ''): reado
   return [...lines, line]
 }
 
-/** Wraps each line of a message. A line continues below its help text, or else indented, after any time of day. */
+/** Wraps each line of a message. Continuation lines are indented past a leading "= help:" or timestamp. */
 export function wrapMessage(text: string, width: number): string {
   return text.replaceAll(/.+/g, line => {
     const indent = /^ *= help: /.exec(line)?.[0] ?? `${/^[\d:]* */.exec(line)?.[0] ?? ''}  `

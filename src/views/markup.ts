@@ -9,7 +9,7 @@ export function escapeMarkup(text: string): string {
     .replaceAll('"', '&quot;')
 }
 
-/** Renders a table that a keyboard can scroll, from cells that are already escaped. A header row with only empty cells is omitted. */
+/** Renders an HTML table that can be scrolled with the keyboard. Cells must already be escaped. An empty header row is omitted. */
 export function renderHtmlTable(head: Cells, rows: readonly Cells[], className = ''): string {
   const renderRow = (cells: Cells, tag: string): string =>
     `<tr>${cells.map(cell => `<${tag}>${cell}</${tag}>`).join('')}</tr>`

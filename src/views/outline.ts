@@ -52,7 +52,7 @@ function getLines(report: PlanReport) {
   }))
 }
 
-/** Numbers the steps in the order in which a plan shows them: the changes line by line, then the checks. */
+/** Numbers the steps in the order in which the plan prints them: first the changes, then the checks. */
 export function withStepNumbers(report: PlanReport): PlanReport {
   const lines = getLines(report)
   const numbered = [...lines.changes, ...lines.checks].flatMap(({ steps }) => steps.map(({ id }) => id))

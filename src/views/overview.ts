@@ -116,12 +116,12 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
   if (triggerRunId !== undefined)
     return `pending since ${triggerRunId === '' ? 'an earlier run' : `run ${triggerRunId}`}`
   if (triggeringSteps !== undefined) {
-    // Removing a host from a load balancer is routine and gets a shorter note.
+    // Draining a host from the load balancer is routine, so it gets a shorter note than other triggered steps.
     if (step.kind !== 'steps.drain')
       return explainWhichStepsTriggerThisStep(report, triggeringSteps, will === 'run')
     return will === 'run' ? '' : `only if ${formatStepList(report, triggeringSteps)} runs`
   }
-  // An assertion has no work that an earlier step could make necessary or unnecessary.
+  // An assertion changes nothing, so a note such as "only if still needed" does not apply.
   if (isAssertOrShow(step)) return ''
   if (after !== undefined) return `only if still needed after ${formatStepList(report, after)}`
   if (will === 'depend' && decidingStepsText !== '') return `only if needed, known after ${decidingStepsText}`
@@ -166,8 +166,8 @@ function explainWhichStepsTriggerThisStep(
 }
 
 /**
- * An `onChange` step stays pending if a run triggers it but ends before executing it. Returns the id of that earlier run, '' if
- * the id is unknown, or undefined if the step was not left pending.
+ * Returns the id of an earlier run that triggered this `onChange` step but never executed it. Returns '' if the id is unknown,
+ * and undefined if there is no such run.
  */
 function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
   if (ops.every(onlyWritesOrClearsMarkers)) return undefined
@@ -182,7 +182,7 @@ const onlyWritesOrClearsMarkers = (op: Op) => 'exec' in op && stripHandlerBookke
 
 /** Formats step numbers as 'step 5', 'steps 5 and 7' or 'steps 5 to 12'. */
 function formatStepList(report: PlanReport, ids: readonly StepId[]): string {
-  // Checks are numbered after all changes, so a range that ended with a check would span unrelated steps.
+  // Leave checks out of a range such as 'steps 5 to 12'. They are numbered last, so the range would cover unrelated steps.
   const changes = ids.filter(id =>
     report.plan.steps[getStepPosition(report.plan, id) - 1]?.run.some(op => !('await' in op)),
   )
@@ -221,8 +221,7 @@ function countStepsAlreadyDone(steps: readonly Step[], stepsToRun: ReadonlySet<S
   const sideEffectsOfRun = [...stepsToRun].flatMap(({ afterwards: sideEffects = [] }) => sideEffects)
   const factsThatRunWillChange = new Set(sideEffectsOfRun.map(factKey))
   const skippedSteps = steps.filter(step => !step.barrier && !stepsToRun.has(step))
-  // Some steps exist just as a fallback in case an earlier step fails. They are not expected to run, but their work is not done
-  // yet either, so do not count them as "already done".
+  // Do not count fallback steps as "already done". They are skipped only because we expect an earlier step to do their work.
   const skippedSinceAnotherStepWillDoIt = skippedSteps.filter(
     ({ goal }) => goal.length > 0 && goal.every(check => factsThatRunWillChange.has(factKey(check))),
   )

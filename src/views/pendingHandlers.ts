@@ -4,7 +4,7 @@ import { formatHostRanges } from './hostRanges.ts'
 import { groupBy } from './lists.ts'
 import type { PlanReport } from './planReport.ts'
 
-/** Names what `--tags`, `--skip-tags` and `--limit` leave out. */
+/** Describes the steps and hosts that are excluded by `--tags`, `--skip-tags` or `--limit`. */
 export function describeUnselected({ only }: Plan): readonly string[] {
   const { steps = [], hosts = [] } = only?.leftOut ?? {}
   return [
@@ -14,8 +14,8 @@ export function describeUnselected({ only }: Plan): readonly string[] {
 }
 
 /**
- * For a partial run, such as with `--tags`, describes the skipped steps and hosts. Also lists the `onChange` steps that the run
- * triggers but does not execute, which stay pending until the next full `runbook apply`.
+ * Describes what a partial run, such as with `--tags`, leaves undone. This includes triggered `onChange` steps, which stay
+ * pending until the next full `runbook apply`.
  */
 export function describeDeferredHandlers({ plan, forecasts }: PlanReport): readonly string[] {
   const { sure: certain, may: possible } = listPendingHandlers(plan, forecasts)

@@ -98,7 +98,7 @@ function mergeEqualBoxes(boxes: readonly Box[]): readonly Box[] {
   }))
 }
 
-/** Marks the hosts on which the plan changes something, and those that join or leave a quorum. */
+/** Builds a cluster diagram that highlights the hosts that the plan changes, adds or removes. */
 export function buildPlanPicture(report: PlanReport): Picture {
   const { plan, facts } = report
   const pending = listPendingSteps(report)

@@ -33,8 +33,8 @@ function renderGroup(id: string, group: Group | undefined): readonly string[] {
     const label = [name, ...details].map(escapeLabel).join('<br>')
     return `${id}_${i}["${label}"]${tone === undefined ? '' : `:::${tone}`}`
   })
-  // Mermaid lines up unconnected boxes at right angles to a subgraph's direction. So `direction TB` puts the load balancer's
-  // boxes in a row, while the boxes of the other subgraphs form a column by default.
+  // Put the load balancer's boxes in a row. That takes `direction TB`, because Mermaid arranges unconnected boxes at right angles
+  // to the given direction.
   return [
     `subgraph ${id}["${escapeLabel(group.title)}"]`,
     ...(id === BALANCERS_ID ? ['direction TB'] : []),
@@ -43,7 +43,7 @@ function renderGroup(id: string, group: Group | undefined): readonly string[] {
   ]
 }
 
-/** Writes as an entity every character that Mermaid could take for syntax, HTML or Markdown. */
+/** Escapes every character that Mermaid could interpret as syntax, HTML or Markdown. */
 function escapeLabel(text: string): string {
   return text.replace(/[^\p{L}\p{N} .,/()-]/gu, character => `#${character.codePointAt(0) ?? 0};`)
 }

@@ -31,7 +31,7 @@ const LINE = 17
 /** Estimated width of one character in pixels. The estimate is generous, because we do not know which font the viewer uses. */
 const CHARACTER = 7.8
 
-/** Draws the groups one below the other. Requests go down on the left, and data goes to the storage on the right. */
+/** Draws the cluster as a vertical stack of groups. Arrows on the left show requests, and arrows on the right lead to the storage. */
 export function renderPictureSvg({ front, zones, storage }: Picture, width: number): string {
   const groups = [front ?? [], zones, storage ?? []].flat()
   const right = Math.min(width, Math.max(WIDTHS.narrow, ...groups.map(measureOneRow))) - RAIL

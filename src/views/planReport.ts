@@ -38,7 +38,7 @@ export interface PlanReport {
   readonly present?: CurrentFiles
   readonly forecasts: readonly StepForecast[]
   readonly findings: readonly PlacedFinding[]
-  /** Set if the command's refusal is printed after the plan. The plan's text then leaves out the errors. */
+  /** True to print the plan without its errors, because the refusal that follows will list them. */
   readonly isRefusalNext?: true
   /**
    * Set to a warning if the plan is unreliable because the cluster's state could not be queried. Human-readable output then shows

@@ -49,7 +49,7 @@ export function renderPrintableRunbook(rawReport: PlanReport, facts: FactDefinit
   ].join('\n')
 }
 
-/** Returns the checks before and after a step, except for runbook's internal checks, which cannot be run by hand. */
+/** Returns the checks that an operator can run by hand before and after a step. runbook's internal checks are left out. */
 export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | 'requires'> {
   const isKnown = ({ fact }: Check): boolean => !isFact(fact, 'step.decided')
   return { goal: goal.every(isKnown) ? goal : [], requires: requires.filter(isKnown) }

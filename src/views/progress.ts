@@ -107,8 +107,8 @@ export function createProgressView(
       notice = text
       draw()
     },
-    // Erase the progress display, unless it shows the notice about a signal such as Ctrl-C. In that case the process is about to
-    // exit, so leave the notice and the running steps on the screen.
+    // Erase the progress display. After a signal such as Ctrl-C, keep it, so that the user still sees the notice and the running
+    // steps when the process exits.
     suspend: () => screen.end(notice === undefined),
     resume: () => screen.begin(),
     async end() {

@@ -5,7 +5,7 @@ import type { PlanReport } from './planReport.ts'
 
 export type RefusedPlan = Pick<PlanReport, 'findings'> & Partial<Pick<PlanReport, 'plan' | 'facts'>>
 
-/** Words the errors that refuse a plan, as the message and the help of the error that ends the command. */
+/** Builds the error message and help text for a plan that safety rules have refused. */
 export function describeRefusal(report: RefusedPlan): readonly [message: string, help: string] {
   const errors = listFindings({ findings: report.findings }, true).filter(
     ({ severity }) => severity === 'error',
@@ -23,8 +23,8 @@ export function describeRefusal(report: RefusedPlan): readonly [message: string,
 }
 
 /**
- * People type a `next:` line without reading. So it names only a backup that the plan needs, never a way out that deletes
- * something, such as `--prune`. While a cluster member is down, the backup might be refused too.
+ * Returns the command to suggest after a refused plan. Users run it without reading, so we only ever suggest a backup, and never
+ * a destructive option such as `--prune`. We suggest nothing while a member is down, as the backup might be refused too.
  */
 function findNextCommand(errors: readonly FindingEntry[], { plan, facts }: RefusedPlan): string | undefined {
   if (!plan || !facts) return undefined

@@ -43,8 +43,8 @@ export function renderBriefStages(raw: StatusReport, stages: readonly Stage[], s
 }
 
 /**
- * Renders the cluster's current health before a repair stage that declares hosts lost. If clients are being served by now, adds
- * that the user can decline the stage and wait for the hosts instead.
+ * Renders the cluster's health before a repair stage that declares hosts lost. If the cluster is serving clients, also tells the
+ * user that they can wait for the hosts.
  */
 export function renderVerdictBeforeLoss(raw: StatusReport, style: Style): string {
   const isServed = raw.verdict === 'ok' || raw.verdict === 'at risk'
@@ -67,10 +67,7 @@ interface Ending {
   readonly commands: { readonly status: string; readonly repair: string }
 }
 
-/**
- * Returns the most urgent advice. If the top two are both manual tasks, such as fixing a host and the storage, they are joined
- * into one piece of advice.
- */
+/** Returns the most urgent advice. Two manual tasks at the top of the list are merged, so that the user sees both. */
 function reduceToMostUrgentAdvice([mostUrgent, runnerUp]: readonly Advice[]): readonly Advice[] {
   if (!mostUrgent) return []
   if (runnerUp && isManualTask(mostUrgent) && isManualTask(runnerUp)) {
@@ -83,8 +80,8 @@ function reduceToMostUrgentAdvice([mostUrgent, runnerUp]: readonly Advice[]): re
 const hasCommand = ({ next }: Advice): boolean => next.some(line => !isExplainCommand(line))
 
 /**
- * Renders the cluster's health after `runbook repair`, and what the user still has to do. Advice that the repair itself would
- * carry out is omitted, because suggesting `runbook repair` as the `next:` command would send the user in a circle.
+ * Renders the cluster's health after `runbook repair`, and what the user still has to do. Never suggests `runbook repair` again,
+ * because that would send the user in a circle.
  */
 export function renderRepairEnd(
   raw: StatusReport,
@@ -92,8 +89,8 @@ export function renderRepairEnd(
   style: Style,
 ): string {
   const tasks = raw.advice.filter(({ isRepair }) => !isRepair)
-  // The most urgent advice may be to wait for a host. If the repair has already declared a host lost, or the cluster is down,
-  // then how to continue without the host is just as important, so show that advice too.
+  // The top advice may be to wait for a host. Also explain how to continue without that host if the situation is serious: the
+  // cluster is down, or another host was already declared lost.
   const otherWays = chooseAdviceToShow(tasks).filter(
     (one, i) => i > 0 && (hasGivenUpHosts || raw.verdict === 'down') && !hasCommand(one),
   )

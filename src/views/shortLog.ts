@@ -25,7 +25,7 @@ export interface ShortLogOptions {
   readonly write: (text: string) => void
   readonly subjects: FactDescriptions
   readonly labels?: StepLabels
-  /** Whether the plan expects each step to run. A step that does nothing, as expected, is left out of the log. */
+  /** Whether each step is expected to run. Used to keep steps that had nothing to do out of the log. */
   readonly forecasts: readonly StepForecast[]
   /** Steps that ended before this run was resumed. */
   readonly endedEarlier: ReadonlySet<StepId>
@@ -71,7 +71,7 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
   }
   const logSteps = (at: string, steps: readonly Step[], outcome: string): void => {
     const titled = steps.map(step => (step.loop ? { ...step, title: labels.getTitle(step) } : step))
-    // Each host of a loop has its own items, so hosts share a line only if their items are the same.
+    // In a loop, each host has its own items. Print hosts on the same line only if their items match.
     for (const alike of groupBy(titled, ({ loop, title, host }) =>
       loop ? title.replace(` on ${host}`, '') : '',
     )) {
@@ -90,8 +90,8 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     }
   }
   /**
-   * A log line is buffered until all its steps have ended. This prints the buffered lines that are older than `progress` and
-   * involve any of `hosts`, so that each host's steps are logged in order.
+   * Prints older buffered lines about these hosts, so that each host's steps are logged in order. A line is normally buffered
+   * until all its steps have ended.
    */
   const flushEarlierLines = (at: string, progress: LineProgress, hosts: ReadonlySet<HostName>): void => {
     for (const held of heldLines) {

@@ -84,7 +84,7 @@ export interface StatusReport extends MachineReport {
   /** The playbook keys that have been edited since the playbook was last applied. */
   readonly unapplied?: readonly string[]
   readonly edit?: Edit
-  /** If the playbook has unapplied edits: the steps that `runbook apply` would run even without those edits. */
+  /** The drift that is not caused by edits to the playbook. Set only if the playbook has unapplied edits. */
   readonly driftBesideEdit?: MachineReport['drift']
   /** Deployments that were undone by restoring an older backup, each in the form `IMAGE of SERVICE`. */
   readonly lostReleases?: readonly string[]
@@ -167,7 +167,7 @@ export function isManualTask({ next: commands, givesUp: hostsToDeclareLost }: Ad
   return commands.length === 0 && !hostsToDeclareLost
 }
 
-/** Picks the most urgent advice. If that advice has no command to run, also picks the next advice that is not a manual task. */
+/** Picks the most urgent advice. If that is something to do by hand, also picks the advice on what to run afterwards. */
 export function chooseAdviceToShow([mostUrgent, ...lessUrgent]: readonly Advice[]): readonly Advice[] {
   if (!mostUrgent) return []
   const { next: commandsToType } = mostUrgent

@@ -1,4 +1,4 @@
-/** The screen of `runbook status`: the verdict, its causes, what clients get, and the one thing to do. */
+/** Renders the output of `runbook status`: the cluster's health, the causes, the effect on clients, and what to do next. */
 import type { DataReport, Members, ServiceReport, Verdict } from '../compile/endpoint.ts'
 import type { Edit } from '../compile/repair.ts'
 import { joinFirstNames } from '../plan/collections.ts'
@@ -60,8 +60,8 @@ export function renderStatusScreen(
   const screenHeight = report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
   const limit = options.verbose ? Infinity : screenHeight
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
-  // If the cluster is unhealthy, we would rather drop blank lines than hide a problem, so count blank lines as free space. The
-  // `+ 2` stands for the blank lines above the footer and above the advice.
+  // When the cluster is unhealthy, blank lines may be dropped to make room for problems. The `+ 2` is for the blank lines above
+  // the footer and the advice.
   const blanks = report.verdict === 'ok' ? 0 : gaps + 2
   const free = limit - verdict.length - notices.length - adviceHeight - gaps + blanks
   const tail = options.verbose
@@ -249,8 +249,7 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
     verdict,
   } = report
   if (!backup) return [['none in the playbook']]
-  // If the hosts' list of backups was lost along with the data, omit this row. The advice printed below names the backup to
-  // restore, which it looks up in the backup store.
+  // Omit the backup row if the hosts have lost their list of backups too. The advice below names a backup from the backup store.
   const wereRecordsLostWithData = verdict === 'data lost' && !('set' in backup)
   if (wereRecordsLostWithData) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
@@ -342,7 +341,7 @@ function renderFooter(
   const drift = changes[0]
     ? `${pluralize(changes.length, 'change')} (${changes[0].title}${changes.length > 1 ? ', ...' : ''})`
     : withoutChanges
-  // During an outage, most steps are pending or cannot be checked, so the line about drift from the playbook would be noise.
+  // Hide the drift line during an outage. Most steps are then pending or cannot be checked, so the line would be noise.
   const showsDrift =
     report.verdict === 'ok' ||
     (report.verdict === 'at risk' && changes.length > 0 && Object.keys(report.unreachable).length === 0)
@@ -356,7 +355,7 @@ function renderFooter(
   return footers.find(footer => footer.length <= room) ?? ['', more]
 }
 
-/** Returns two forms of the lines about notes: with the whole first note, and for a full screen, with just the codes. */
+/** Returns a long and a short summary of the notes. The long form quotes the first note, and the short form lists the codes. */
 function describeNotes(notes: StatusReport['findings'], columns: number): readonly (readonly string[])[] {
   if (!notes[0]) return [[]]
   const count = pluralize(notes.length, 'note')
@@ -383,8 +382,8 @@ export function renderShortStatus(
 }
 
 /**
- * Renders the advice and its commands, which are never truncated. `--verbose` adds the manual alternative to `runbook repair`,
- * and the commands of all less urgent advice.
+ * Renders the advice and its commands, which are never truncated. With `--verbose`, also shows how to repair by hand, and the
+ * commands for less urgent problems.
  */
 function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number): readonly string[] {
   const { verdict, unreachable } = raw
@@ -400,8 +399,8 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
     const paragraphs =
       more.length === 0 ? [head.replace(/\.?$/, '.')] : [head, ...more.map(line => `  ${line}`)]
     const text = paragraphs.flatMap(paragraph => wrapText(paragraph, columns, '  '))
-    // A user may run the first suggested command without reading. If that command would declare a host lost, suggest `--watch`
-    // before it. `runbook repair` needs no such guard, because it asks for confirmation.
+    // Users may run the first suggested command without reading, so it must not declare a host lost. Put `--watch` first in that
+    // case. `runbook repair` is safe to suggest, because it asks for confirmation.
     const following = chosen[i + 1]
     const watch = mayWatch && following?.givesUp && !following.isRepair ? [`${command} --watch`] : []
     const byHand = one.isRepair && !verbose ? [] : one.next

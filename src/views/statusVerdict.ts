@@ -74,7 +74,7 @@ function describeImpactOnClients(
   if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
   if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'
   if (clientFacing.length === 0) return 'Some hosts need attention.'
-  // Images are reported as lost as soon as a single tag is missing, so clients may still be able to pull most of them.
+  // Do not claim that all images are lost. A single missing tag is enough to report them as lost.
   if (lost.includes('images')) return 'Clients cannot get the part that is missing.'
   if (verdict === 'data lost') return 'No client can get that data.'
   const groups = bottomUp.flatMap(service => service.members ?? [])

@@ -42,7 +42,7 @@ export function listChangeDetails(report: PlanReport, step: Step, withContext: b
   ]
 }
 
-/** The question of `confirm` is left out, because it is among its step's notes. */
+/** Lists a step's prompts. The `confirm` question is omitted, because the step's notes already show it. */
 function listPrompts({ kind, run }: Step): readonly Detail[] {
   if (kind !== 'step.manual' && kind !== 'step.pause') return []
   return run.filter(op => 'ask' in op).map(({ ask }) => createNote(escapeToOneLine(`asks: ${ask}`)))
@@ -117,7 +117,7 @@ function describeFileChange(
   const lineCounts = file.isNew ? `new, ${pluralize(file.added, 'line')}` : `+${file.added} -${file.removed}`
   const size = file.diff === '' ? [] : [lineCounts]
   const remarks = [...size, ...(file.note === undefined || isAssumedNew(report, file) ? [] : [file.note])]
-  // Do not list a file that a built-in step rewrites with identical content, because that is not a change to review.
+  // A built-in step may rewrite a file with identical content. Omit that file, because there is nothing to review.
   if (remarks.length === 0 && !isPlaybookAction(step)) return []
   const heading = createNote(`${formatFileName(step, file)}: ${remarks.join(', ') || 'same text'}`)
   return file.diff === ''

@@ -21,8 +21,8 @@ const numberCache = cacheByPair((steps: Plan['steps'], numbered: readonly StepId
 })
 
 /**
- * Returns the number that people see for a step. The steps in `numbered` come first. The other steps follow in plan order,
- * because a step that was forecast as done may act after all. Numbers are only shown: no command acts on a number.
+ * Returns a step's number for display. The steps that are expected to run are numbered first. The rest get numbers too, because
+ * the forecast may be wrong. No command identifies a step by its number.
  */
 export function getStepNumber({ plan, numbered }: NumberedPlan, id: StepId): number {
   return numbered ? (numberCache(plan.steps, numbered).get(id) ?? 0) : getStepPosition(plan, id)
@@ -33,7 +33,7 @@ const MAX_NUMBER_RANGES = 4
 /** Formats the numbers of steps as '7', '7-9' or '1,2,5-7'. Many scattered numbers become '7,9..31'. */
 export function formatStepNumbers(report: NumberedPlan, steps: readonly Step[]): string {
   const numbers = [...new Set(steps.map(({ id }) => getStepNumber(report, id)))].sort((a, b) => a - b)
-  // Consecutive numbers have the same distance from their index.
+  // Group consecutive numbers. Within such a run, `number - i` is constant.
   const sequences = [...Map.groupBy(numbers, (number, i) => number - i).values()]
   if (sequences.length > MAX_NUMBER_RANGES) return `${numbers[0]},${numbers[1]}..${numbers.at(-1)}`
   return sequences.map(one => (one.length > 2 ? `${one[0]}-${one.at(-1)}` : one.join(','))).join(',')

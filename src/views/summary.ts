@@ -85,8 +85,8 @@ const listUnneededCommands = ({ fidelity, run }: RunReport) =>
   }) ?? []
 
 /**
- * Renders how many commands ran as planned, if the run deviated from its plan. A failed run is expected to leave commands out, so
- * for a failed run the line appears only if unplanned commands ran.
+ * Renders a line with the number of commands that ran as planned, if the run deviated from its plan. Commands that a failed run
+ * never reached do not count as a deviation.
  */
 function renderCommandCounts(report: RunReport): readonly string[] {
   const { fidelity, run, isVerbose = false } = report
@@ -119,7 +119,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
       escapeToOneLine(`waived by ${by}: ${check} (${reason})`),
     ),
   ]
-  // The reason for a failure comes last, because mails and CI systems show only the end of a log.
+  // Print the reason for a failure last, because mails and CI systems show only the end of a log.
   const lines =
     run.outcome === 'done'
       ? [...outcome, ...renderTimeSpent(report, style), ...remarks]

@@ -85,8 +85,7 @@ export function renderPlanHeader(rawReport: PlanReport, style: Style = plainStyl
 
 /**
  * Renders the heading of one stage of `runbook repair`: its duration, its impact (such as downtime), and its warnings.
- * @param isUnagreed true if the stage will not run because the user has not consented. The impact then lists just the data that
- * the stage would delete.
+ * @param isUnagreed true if the user has not consented to the stage. Deleted data is then the only impact shown.
  */
 export function renderStageHeader(rawReport: PlanReport, style: Style, isUnagreed: boolean): string {
   const report = escapeReportForDisplay(rawReport)
