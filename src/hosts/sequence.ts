@@ -41,7 +41,7 @@ export interface SequenceListener {
 
 /** Several steps that a host runs in order as one job, to save round trips. The job ends early if a step fails or is slow. */
 export interface Sequence {
-  /** A name that no other sequence has had on the host. */
+  /** The job's name, which must never have been used on this host before. */
   readonly name: string
   readonly steps: readonly SequenceStep[]
   readonly fence?: Fence

@@ -13,7 +13,7 @@ export interface ExecOptions {
   /** The run's lock on the host. If another run has taken the lock, the job does not start and `exec` throws Fenced. */
   readonly fence?: Fence
   readonly timeoutMs: number
-  /** If true, the time limit begins anew if the command has read or written at least 25 kB a second within it. */
+  /** True to restart the timeout while the command is making progress, meaning that it reads or writes at least 25 kB a second. */
   readonly renewsTimeout?: boolean
   readonly onLine: (stream: 'out' | 'err', text: string) => void
 }
@@ -121,10 +121,10 @@ export class Unreachable extends Error {
   }
 }
 
-/** The SSH server hung up before its greeting, as sshd does when too many clients log in at once. Safe to retry. */
+/** The SSH server closed the connection before sending its banner, as sshd does under too many logins. Safe to retry. */
 export class DroppedBeforeBanner extends Unreachable {}
 
-/** True if the host runs, and only runbook's login fails. */
+/** True if the host is up, but runbook could not log in. */
 export function isLoginRefused({ reason }: Unreachable): boolean {
   return reason === 'hostkey' || reason === 'auth' || reason === 'sudo'
 }

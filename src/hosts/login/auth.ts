@@ -57,8 +57,8 @@ export async function listAuthAttempts(
     const path = expandHome(file, home)
     const keyAgent = agent === undefined ? undefined : await agentLimitedToKey(path, agent, ssh2Module)
     if (keyAgent !== undefined) {
-      // Skip this key file, because the ssh-agent offers the same key anyway.
-      // With the SSH option IdentitiesOnly, the agent's keys are not offered automatically, so the key must be added.
+      // The ssh-agent already has this key, so we do not need the file. With IdentitiesOnly, we have to add the agent's key
+      // explicitly.
       if (!route.identitiesOnly) return
       addAgent(`${file} (held by the agent)`, keyAgent)
     } else {
@@ -205,7 +205,7 @@ export async function listLoginKeys(host: Host, options: SshOptions): Promise<re
     .filter(path => existsSync(path) || existsSync(`${path}.pub`))
   const ofFiles = await Promise.all(paths.map(path => readPublicKeyOfIdentityFile(path, ssh2Module)))
   const usesAgent = route.agent !== undefined && !route.identitiesOnly
-  // OpenSSH also offers an agent's hardware keys and certificates, which ssh2 does not list.
+  // We cannot list all keys that OpenSSH would offer, because ssh2 does not see an agent's hardware keys and certificates.
   if (usesAgent && options.transport === 'openssh') return undefined
   const ofAgent = usesAgent ? await listKeysOfAgent(ssh2Module.createAgent(route.agent)) : []
   const given = (options.privateKeys ?? []).map(text => ssh2Module.utils.parseKey(text))

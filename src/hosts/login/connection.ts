@@ -130,9 +130,8 @@ async function logIn(
     client.on('handshake', () => {
       if (phase === 'banner') enterPhase('auth')
     })
-    // Avoids a 40 ms delay per login. sshd does not confirm the first channel until our side has sent the TCP ACK for sshd's list
-    // of host keys, and Linux delays that ACK unless it has data to send. ssh2 replies to the list only if the host has several
-    // keys, so we send a request that has no effect.
+    // Send a dummy request, which saves 40 ms per login. sshd waits for the TCP ACK of its host key list before it opens a
+    // channel. Linux delays that ACK until it has data to send, and ssh2 sends none if the host has just one key.
     client.on('hostkeys', () => socket.writable && client.unforwardIn('localhost', 0))
     client.on('banner', text => (notice += text))
     client.on('error', error => {
@@ -246,8 +245,8 @@ function openClientShell(
 }
 
 /**
- * ssh2's `destroy` keeps a channel open until the host has taken all that was written. But runbook destroys a channel when it has
- * given up, and a host that wakes up later must not get the rest of its commands.
+ * Makes `destroy` discard a channel's unsent data, which ssh2 would keep sending. We destroy a channel after giving up on the
+ * host, so the host must not receive more commands if it wakes up later.
  */
 function dropUnsentOnDestroy(channel: ssh2.ClientChannel): ssh2.ClientChannel {
   const destroy = channel.destroy.bind(channel)

@@ -69,8 +69,8 @@ export function verifyHostKey(
   const unmarked = lines.filter(line => line.marker === undefined)
   if (unmarked.some(line => line.key === base64Key)) return { ok: true }
   if (unmarked.length > 0) return { ok: false, why: 'changed', expected: unmarked }
-  // For a non-standard port, also check the host's known_hosts entries for port 22, as OpenSSH does.
-  // Unlike OpenSSH, reject a key that is revoked for port 22. Otherwise `accept-new` would trust the revoked key as a new one.
+  // For a non-standard port, OpenSSH falls back to the host's known_hosts entries for port 22, and so do we. Unlike OpenSSH, we
+  // also honour a revocation there, so that `accept-new` cannot trust a revoked key.
   const onDefaultPort = port === 22 ? undefined : verifyHostKey(knownHosts, address, 22, key)
   if (onDefaultPort?.ok === true || onDefaultPort?.why === 'revoked') return onDefaultPort
   const authority = lines.filter(line => line.marker === 'cert-authority')

@@ -161,7 +161,7 @@ function runSshConfigQuery(program: string, args: readonly string[]): Promise<Pr
       else if (error.killed === true)
         reject(new SshConfigError(`"${program} -G" gave no answer within ${TIMEOUT_MS / 1000} s`))
       else {
-        // With -v, ssh begins with its version, and ends its lines with a carriage return.
+        // Drop the debug lines and the version line that `ssh -v` prints. Its lines end in CRLF.
         const errorLines = err.split(/\r?\n/).filter(line => !/^(\s*$|debug1: |OpenSSH_)/.test(line))
         reject(new SshConfigError(errorLines.slice(-3).join('; ') || error.message))
       }

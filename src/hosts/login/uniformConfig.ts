@@ -35,8 +35,7 @@ function appliesToAllHosts(line: string): boolean {
     case 'match':
     case 'hostname':
     case 'canonicalizehostname':
-    // A proxy setting can differ between hosts even under `Host *`, because `ssh` skips the proxy when connecting to the proxy
-    // host.
+    // Even under `Host *`, a proxy setting does not apply to every host: `ssh` ignores it for the proxy host itself.
     case 'proxyjump':
     case 'proxycommand':
       return false

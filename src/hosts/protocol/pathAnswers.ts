@@ -11,7 +11,7 @@ export interface PathQuery {
 export const MAX_PATHS_PER_CALL = 1_000
 const PLAIN_ABSOLUTE_PATH = /^\/[\w@%+=:,./ -]*$/
 
-/** Paths with special characters are left out, because `stat` would print them escaped. */
+/** Recognizes a path query that can be batched. Paths with special characters cannot, because `stat` prints them escaped. */
 export function parseAsMergeableStatQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
   const query = parsePathQueryCommand(argv)
   const hasNoInput = stdin === undefined && Object.keys(env).length === 0
@@ -46,7 +46,7 @@ export function splitPathResults(
     if (asks === 'path') return success(`${stat}\n`)
     const sum = sums.get(path)
     if (sum !== undefined) return success(`${stat}\n${sum}  -\n`)
-    // The host sent no checksum for this path. For a file or symlink, return undefined so that the path is queried again alone.
+    // The checksum is missing. If the path is a file or symlink, return undefined so that the caller queries it again separately.
     return /^(regular|symbolic)/.test(stat) ? undefined : success(`${stat}\n`)
   })
 }

@@ -96,7 +96,7 @@ async function writeRemoteFile(
   })
 }
 
-/** Sends a remote call that the host answers immediately, and which can therefore share a shell with other calls. */
+/** Sends a quick remote call, on a shell that other calls may be using too. */
 async function sendCallOnSharedShell(link: HostLink, call: AnsweredCall) {
   const canShareShell = true
   let sendCount = 0

@@ -112,9 +112,8 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
         break
       default:
         job.isStarted = true
-        // Some timeouts restart whenever the command makes progress, so we rely on the host to report ('late') that the time is
-        // up.
-        // Limit our wait from then on, because a process that is stuck on a dead disk cannot be killed.
+        // The host reports 'late' when the command has timed out. We cannot compute that time here, because progress can extend
+        // it. From then on, limit our wait, because a process that is stuck on a dead disk cannot be killed.
         if (code === 'late') deadline = Math.min(deadline, performance.now() + STOP_GRACE_MS)
     }
     if (performance.now() > deadline) {

@@ -11,8 +11,8 @@ import { buildRunnerCalls, type SequenceEventWord } from './sequenceCalls.ts'
 import type { SequenceReceiver, Shell } from './shell.ts'
 
 /**
- * Timeout for a job that runs several steps. It need not grow with the number of steps: the host starts no new step after ten
- * seconds, and stops reporting at a slow command, which we then poll separately. So only the last step's checks can take long.
+ * Timeout for a job that runs several steps. It is the same for any number of steps, because the host starts no new step after
+ * ten seconds. Slow commands are polled separately, and do not count.
  */
 const SEQUENCE_TIMEOUT_MS = JOB_START_TIMEOUT_MS + RESPONSE_GRACE_MS
 
@@ -100,8 +100,8 @@ function createSequenceParser({ listener }: Sequence): SequenceParser {
   let step = 0
   let effect = 0
   /**
-   * The phase of the current step. The host usually names the phase when it stops early. It does not if it stops at a slow
-   * command or is killed, so we also track the phase from the progress events.
+   * The phase of the current step, tracked from the progress events. We need it if the job is killed or reaches a slow command,
+   * because the host then reports no phase.
    */
   let phase: ReturnType<SequenceParser['phase']> = 'look'
   let answers: (() => Exit)[] = []

@@ -42,8 +42,8 @@ export type RunnerCall =
       readonly line: CommandLine
     }
   /**
-   * Separates a step's checks from its commands. At this point, the host decides from the check results whether to run the
-   * commands. `always` is set if the step has no checks of the desired state, so that the commands always run.
+   * Marks the end of a step's checks. The host now uses their results to decide whether to run the step's commands. With
+   * `always`, the commands run even though the step has no checks of the desired state.
    */
   | { readonly call: 'act'; readonly always?: true }
   /** If the next command prints anything, the host stops the job there, so that runbook can inspect the output for errors. */

@@ -84,8 +84,8 @@ interface PendingMessage {
 const MAX_NOISE_CHARS = 2000
 const MAX_WRITE_CHARS = 256 * 1024
 /**
- * Size of the first write of a new shell's queries. A host can read an SSH packet only when it is complete, and a new TCP connection carries
- * only 14 kB in its first round trip. With a short first packet, the host starts to work while the rest is on its way.
+ * Size of the first packet of queries to a new shell. A small packet lets the host start work before the rest arrives. SSH can
+ * only process complete packets, and a new TCP connection carries just 14 kB in its first round trip.
  */
 const FIRST_WRITE_CHARS = 4096
 

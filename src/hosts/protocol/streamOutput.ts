@@ -7,12 +7,12 @@ import { ceilToSeconds, RESPONSE_GRACE_MS } from './request.ts'
 import type { OutputSink } from './shell.ts'
 
 /**
- * A timeout of 24 days, which is close to the maximum of a Node timer. Normally a broken pipe ends a command whose output we have
- * stopped reading. If it does not, the host kills the command after this time.
+ * A last-resort timeout for a streaming command, in case the broken pipe does not end it after we stop reading. 24 days is close
+ * to the maximum of a Node timer.
  */
 const LONGEST_MS = 24 * 86_400_000
 
-/** Runs a command on a shell of its own, and passes its standard output on as it comes. Gives up after `timeoutMs` without output. */
+/** Runs a command on a dedicated shell, and streams its stdout to `output`. Gives up after `timeoutMs` without output. */
 export function streamOutput(
   link: HostLink,
   line: CommandLine,
