@@ -23,8 +23,9 @@ export function isAccepted(topology: Topology, code: Code, data?: Finding['data'
 }
 
 /**
- * Turns errors and warnings into notes if the playbook lists their code under `accept:`. Not every code can be accepted.
- * Commands that maintain a running cluster, such as a backup, also turn the errors marked `isRisk` into warnings.
+ * Lowers the severity of the errors and warnings that the user has chosen to tolerate.
+ * A code under the playbook's `accept:` becomes a note, though not every code can be accepted.
+ * For commands that maintain a running cluster, such as a backup, an error marked `isRisk` becomes a warning.
  * Call this where all results are collected, not in an individual check.
  */
 export function downgradeAcceptedFindings(
@@ -40,17 +41,16 @@ export function downgradeAcceptedFindings(
 }
 
 /**
- * Use this for an error about the harm that a pending playbook change would do, so that the error blocks only `runbook apply`.
- * Commands that maintain the running cluster, such as a backup, do not apply the change. They get a plain warning, and do not
- * report the cluster as at risk.
+ * Makes an error block only `runbook apply`. Use it when applying a playbook change would do harm.
+ * Other commands, such as a backup, do not apply the change. They just warn, and do not report the cluster as at risk.
  */
 export function refuseOnlyApply({ toleratesRisks }: Topology, finding: Finding): Finding {
   return toleratesRisks && finding.severity === 'error' ? { ...finding, severity: 'warning' } : finding
 }
 
 /**
- * Use this for a warning that some data may be impossible to restore. Commands such as `runbook status` then report the cluster
- * as at risk. The warning does not block `runbook apply`, because applying the playbook may fix the problem.
+ * Marks a warning as a risk of data loss, so that commands such as `runbook status` report the cluster as at risk.
+ * The warning does not block `runbook apply`, because applying the playbook may fix the problem.
  */
 export function asRiskUnlessAccepted(topology: Topology, warning: Finding): Finding {
   const isRisk = topology.toleratesRisks && !isAccepted(topology, warning.code, warning.data)

@@ -174,8 +174,8 @@ export function listRequiredFacts(
     ...listPlanQueries(plan),
     ...healthChecks,
   ])
-  // Until the hosts have been queried, a restore plans its steps for the host on which the backup was made. That host may no
-  // longer be in the playbook, so skip the queries for unknown hosts.
+  // Skip queries to hosts that the playbook does not list.
+  // The first draft of a restore plan uses the host that made the backup, and that host may have been removed since.
   return queries.filter(({ host }) => host in topology.hosts || topology.leaving?.[host])
 }
 

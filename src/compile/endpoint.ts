@@ -55,7 +55,7 @@ export interface DataItem {
   readonly excuse?: string
   /** The components, such as 'dtr' or 'images', whose loss means that this data is lost too. */
   readonly lostWith?: readonly string[]
-  /** Checks whether the data exists. 'absent' means that it is missing, but may never have existed. */
+  /** Checks whether the data exists. 'absent' means that the data is missing, but there is no sign that it ever existed. */
   readonly judge: (facts: Facts) => 'there' | 'lost' | 'absent' | 'unknown'
 }
 
@@ -74,7 +74,9 @@ export type Verdict = 'ok' | 'at risk' | 'down' | 'data lost' | 'cannot tell'
 
 export interface ServiceReport extends Service {
   readonly name: string
-  /** False for a load balancer, which only forwards traffic. Its state does not decide whether the cluster counts as down. */
+  /**
+   * True if clients use this service itself. A load balancer just forwards traffic, so its failure is not counted as an outage.
+   */
   readonly hasClients: boolean
 }
 

@@ -18,7 +18,7 @@ export interface SystemDependencies {
 /** A set of redundant cluster members, such as 'the swarm managers'. */
 interface Group {
   readonly name: string
-  /** The members that must be up. Absent if the group has no quorum. */
+  /** How many members must be up. Absent if the group has no quorum. */
   readonly needs?: 'majority' | number
   /**
    * True if the members are configured by steps that the user wrote. Hosts are then handled one at a time: a host finishes all
@@ -42,9 +42,9 @@ export interface Member {
   /** Commands to run after this member has restarted, so that it rejoins its cluster. */
   readonly rejoin?: readonly Op[]
   /**
-   * Set if this member needs an unlock key after a restart (swarm autolock), and no other host can supply the key meanwhile.
-   * `wrap` changes a restart command so that it reads the key before the restart. That cannot work for a reboot or a stop, so
-   * these are refused with the `help` text, unless the member has `rejoin` commands.
+   * Set if only this member has the key that unlocks it after a restart (swarm autolock).
+   * `wrap` makes a restart command read the key first. A reboot or a stop would lose the key.
+   * Both are therefore refused with the `help` text, unless the member has `rejoin` commands.
    */
   readonly autolockKey?: { readonly wrap: (ops: readonly Op[]) => readonly Op[]; readonly help: string }
   /** The checks that confirm that this member has rejoined its cluster. */
@@ -58,15 +58,15 @@ export interface Member {
   /** Commands that transfer the leadership to another member, in case this member is the leader when it is about to go down. */
   readonly handOver?: readonly Op[]
   /**
-   * True if this member is down while the rest of its cluster works. The step that starts this member then runs before the steps
-   * for the other members, and waits until the member has rejoined.
+   * True if this member is down while the rest of its cluster works.
+   * The plan then starts this member, and waits for it to rejoin, before it changes any other member.
    */
   readonly isDownInLiveGroup?: boolean
   /** True if a change to the playbook could explain this member's failing checks. `runbook repair` then skips the member. */
   readonly mayFailDueToEdit?: boolean
   /** True if this member is fully installed, but stopped. `runbook repair` starts it without changing its configuration. */
   readonly isOnlyStopped?: boolean
-  /** True if this member cannot become healthy or join while other members are stopped. A repair starts those members first. */
+  /** True if this member needs the stopped members of its cluster in order to become healthy. A repair starts them first. */
   readonly awaitsQuorum?: boolean
   /**
    * The built-in steps that bootstrap the cluster or change its membership, in order. They run before any user-written step that

@@ -49,8 +49,8 @@ export interface Product {
   /** True if the playbook uses this product. */
   wanted(topology: Topology): boolean
   /**
-   * True if the product is installed by user-written steps. Those steps then run before the product's built-in steps, unless they
-   * set their own position with `before` or `after`.
+   * True if the user's own steps install this product. By default, those steps then run before the product's built-in steps.
+   * A step can choose another position with `before` or `after`.
    */
   readonly followsCustomSteps?: true
   readonly facts: readonly Fact[]
@@ -95,7 +95,7 @@ export interface Product {
   readonly kinds: readonly KindDoc[]
   /** Inserts a playbook's user-defined steps between the steps of the built-in products. */
   readonly place?: (context: Context, products: readonly ProductSteps[]) => readonly Step[]
-  /** With `--only`, a selected step may trigger an `onChange` handler that is not selected. Lists those handlers. */
+  /** Lists the `onChange` handlers that a step may trigger, but that `--only` has excluded from the run. */
   readonly listUnselectedHandlers?: (topology: Topology, facts: Facts) => readonly ChangeHandler[]
 }
 

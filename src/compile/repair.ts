@@ -62,10 +62,10 @@ export interface Edit {
 
 const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore', 'backup fetch', 'closeRun']
 
-/** True if the repair deals with machines that are not in the playbook. Such a repair has no plan or command of its own. */
+/** True if the repair handles machines that were removed from the playbook. Such a repair has no plan or command of its own. */
 export const concernsFormerMachines = ({ verb }: Repair): boolean =>
   verb === 'replace' || verb === 'stopReturned'
 
-/** True if `runbook repair` performs this repair itself. The other kinds would change healthy parts too, or change nothing. */
+/** True if `runbook repair` performs this fix itself. Other fixes are left to the user, e.g. because they change healthy parts. */
 export const isAutomaticRepair = (repair: Repair): boolean =>
   AUTOMATIC_REPAIR_VERBS.includes(repair.verb) || concernsFormerMachines(repair)

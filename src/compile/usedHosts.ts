@@ -43,8 +43,8 @@ function groupHostsByUse(topology: Topology) {
 }
 
 /**
- * Returns the hosts that `runbook apply` skips if they are unreachable. This includes hosts without a role, because such a host
- * may be a former registry member that no longer exists. A host that a step needs, such as the source of a `copy`, is required.
+ * Returns the hosts that `runbook apply` may skip if they are unreachable.
+ * This includes a host without a role, unless a step needs it. It may be a former registry member that no longer exists.
  */
 export function listOptionalHosts(topology: Topology, { steps }: Pick<Plan, 'steps'>): HostName[] {
   const needed = new Set([...usedHosts(topology), ...steps.flatMap(listStepHosts)])
