@@ -64,7 +64,7 @@ export class TeamClient {
   static async open(url: string): Promise<TeamClient> {
     const { DBOSClient } = loadDbos()
     const database = createDatabasePool(url)
-    // Ask the database directly first, because the workflow engine (DBOS) would wait forever for one that is down.
+    // Check that the database is up first. The workflow engine (DBOS) would wait forever for an unreachable database.
     await requireInitializedDatabase(database.query('SELECT 1'), () => database.end())
     const ignoreLog = (): void => undefined
     const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }

@@ -96,9 +96,8 @@ async function runTask(
     case 'backup': {
       const startArgs = ['backup', 'create', ...target, '--yes']
       const child = await runOrResume({ runsDir: join(folder, 'runs'), target, startArgs }, io)
-      // `runbook backup create` exits with 0 even if it marks the backup for a detected data loss, so parse its warnings. Omit
-      // the backup's name from the problem text. The name changes each time, which would trigger a new notification after every
-      // backup.
+      // Detect a data loss from the warnings, because `runbook backup create` exits with 0 even then.
+      // Leave the backup's name out of the text. A new name would trigger a new notification after every backup.
       const warnings = child.err.matchAll(
         /^warning\[(\w+)\] backup \S+ is marked as suspect, because (.*)$/gm,
       )

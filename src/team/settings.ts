@@ -101,9 +101,9 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
 }
 
 /**
- * Lists the schedules that are in the local team.yml but are not committed yet. Skips schedules that were deleted on the branch
- * and remain only because the checkout is behind. An invalid local file yields no schedules instead of throwing, because the
- * worker can run with the committed version.
+ * Lists the schedules that were added to the local team.yml but are not committed yet.
+ * A schedule does not count as added just because the checkout is behind the branch.
+ * An invalid local file yields an empty list, since the worker can run with the committed version.
  */
 function listAddedSchedules(localText: string, hash: string, io: SettingsIo): readonly Schedule[] {
   const readSchedules = (text: string | undefined, err: SettingsIo['err']): readonly Schedule[] => {

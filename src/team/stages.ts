@@ -213,7 +213,7 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
     const result = await spawnRunbookRetryingReadOnly([...args, dir], io.cwd)
     if (result.isKilled) kills += 1
     const isPlanStale = result.code === exits.stale
-    // A dead worker's child process may have started this same run a moment ago. If so, loop again and resume that run.
+    // The plan may be stale because the child process of a crashed worker has just started this run. Loop again to resume it.
     if (isPlanStale && !isBegun && findNewestRunDeletingIncomplete(command.runsDir)?.isBegun) continue
     const wasEmptyRunAbandoned = args[0] === 'abandon' && result.code === exits.ok
     if (wasEmptyRunAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
