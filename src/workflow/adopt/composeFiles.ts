@@ -11,7 +11,7 @@ import type { ComposeFile } from '../../procedures/adopt/stacks.ts'
 const MAX_DEPTH = 3
 const SKIPPED_NAME = /^(\.|node_modules$)/
 
-/** Lists the Compose files in and below a folder. Whatever cannot be read is passed over. */
+/** Lists the Compose files in and below a folder. Unreadable files and folders are skipped. */
 export function listComposeFiles(folder: string, path = '', depth = 0): readonly ComposeFile[] {
   try {
     if (/\.ya?ml$/.test(path)) {

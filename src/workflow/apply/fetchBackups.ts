@@ -69,8 +69,8 @@ export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io
 }
 
 /**
- * Prepares a restore by copying missing backups from the restic repository into the backup store (`backup.to`). As long as either
- * place has a backup, a problem with the other place is just a warning.
+ * Prepares a restore by copying missing backups from the restic repository into the backup store (`backup.to`).
+ * One backup in either place is enough to continue. A problem with the other place is then just a warning.
  * @returns a local folder with the fetched backups, to be used if the backup store cannot be read
  * @throws CommandError if the backup store has no backup, and no backup can be fetched
  */
@@ -94,7 +94,7 @@ export async function gatherBackups(
     if (error instanceof StoreError || error instanceof Unreachable) return error
     throw error
   })
-  // When this run continues an interrupted run, it restores the same backup as that run, so no newer backup is fetched.
+  // Fetch no newer backup when continuing an interrupted restore, which keeps using its original backup.
   const mayFetch = !args.continues && !(hasSetOrError === true && isAccepted(topology, SETS_NOT_FETCHED))
   if (typeof hasSetOrError === 'boolean') {
     if (mayFetch)
@@ -131,9 +131,8 @@ async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchA
 }
 
 /**
- * A plan that installs an empty cluster may be a first installation, or may hide a data loss. Once such a plan is approved, this
- * function looks into the restic repository. It throws if a backup there has the missing data, or if the repository is
- * unreadable.
+ * Stops an approved plan from installing an empty cluster while the restic repository has a backup of the missing data.
+ * Also throws if the repository is unreadable, since a data loss cannot be ruled out then.
  */
 export async function requireNoBackupInRepository(planned: PlannedRun): Promise<void> {
   const { request, hosts, io } = planned
@@ -173,7 +172,7 @@ function listRepository(playbook: ValidPlaybook, restic: ResticSpec, io: Io): Pr
   )
 }
 
-/** Lists the repository's backups. If necessary, first runs plans that mount its folder and install restic on one host. */
+/** Lists the backups in the restic repository. If necessary, first installs restic on a host and mounts the repository there. */
 async function openRepository(
   playbook: ValidPlaybook,
   restic: ResticSpec,
@@ -217,8 +216,8 @@ async function explainObstacle({ playbook, store }: OpenBackups, listing: Reposi
 }
 
 /**
- * Copies the needed backups from the restic repository into the backup store, along with the entries that say which cluster has
- * replaced which after a restore. Returns false in a dry run, or if there was no backup to copy.
+ * Copies the needed backups from the restic repository into the backup store. Returns true if there were any to copy.
+ * Also copies the history of which cluster has replaced which. A dry run copies nothing and returns false.
  */
 async function copySets(
   backups: OpenBackups,
@@ -242,7 +241,7 @@ async function copySets(
     return wanted.filter(savedSet => !tried.has(savedSet))
   }
   await withConnectionToHosts(playbook, restic, io, async connection => {
-    // Fetch the oldest first, so that after an interruption the remaining ones are still newer than the store's newest.
+    // Fetch the oldest backup first. If this is interrupted, the next attempt looks only for backups newer than those it has.
     for (let wanted = await listWanted(); wanted.length > 0; wanted = await listWanted())
       for (const savedSet of wanted) {
         tried.add(savedSet)

@@ -68,8 +68,8 @@ export async function planAndRun(request: PlanRequest, args: RunArgs, io: Io, st
   let outcome: Outcome
   try {
     await requireHostsReady(planned, args, io)
-    // Some errors become visible only after the stopped cluster has started, and may call for a different kind of repair. Return
-    // without running this plan, so that `runbook repair` diagnoses the cluster again.
+    // Starting the cluster has revealed new errors, which may need a different repair.
+    // Skip this plan, so that `runbook repair` diagnoses the cluster again.
     if (args.stage && starts > 0 && !isStart && listErrors(hosts.observation).length > 0)
       return { code: exits.ok, steps: 0 }
     if (isStart && !args.nesting?.isBrief)
@@ -134,8 +134,8 @@ async function buildPlanAndReport(
   const hosts = { ...read, observation }
   const { saved, showFiles } = await buildLivePlan(request.playbook, hosts, runsDir, io)
   const report = getPlanReport(io.isScreen ? { ...saved, present: showFiles('operator') } : saved)
-  // If the cluster's state could not be read, `report.unseen` makes runbook refuse the plan. An unattended run drops that field
-  // and gets just a warning, since each step checks again whether it is needed before it changes anything.
+  // Let an unattended run continue with a warning, even if the cluster's state could not be read.
+  // That is safe, because each step checks whether it is needed before it changes anything.
   const { unseen: _refusalOfUnreadableCluster, ...reportThatOnlyWarns } = report
   const mustRunUnattended = !dryRun && (yes === true || !io.interactive)
   return { request, args, hosts, saved, report: mustRunUnattended ? reportThatOnlyWarns : report, io }
@@ -157,7 +157,7 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
   } else {
     const shown = new Set(args.shownBefore?.findings.map(({ finding }) => finding.message))
     const findings = report.findings.filter(({ finding }) => !shown.has(finding.message))
-    // The run's log renders this report too, and shares its outline if it is the same object.
+    // Keep the same object if possible, so that the run's log can reuse the outline that is computed for this report.
     const unshown = shown.size === 0 ? report : { ...report, findings }
     show(renderPlanBeforeRun(prepare(unshown), { ...args, brief: request.brief === true }, io))
   }
@@ -175,8 +175,8 @@ function reportSkippedHosts({ request, hosts, args, io }: PlannedRun, exitCode: 
   io.err(
     `${skippedHosts.join(', ')} did not answer, and nothing was done there: run the same command again later${onlyHint}\n`,
   )
-  // Skipping unreachable hosts does not fail a restore, unless that also dropped a step on a reachable host. Within
-  // `runbook repair` even that is no failure, because the repair's next plan handles the dropped step.
+  // A restore still succeeds if all skipped steps were on the unreachable hosts.
+  // Within `runbook repair`, any skipped step is acceptable, because the repair's next plan handles it.
   const { left = [] } = hosts.observation.plan.without ?? {}
   const leftOnlyOnSkippedHosts = left.every(({ step }) => skippedHosts.includes(getHostOfId(step)))
   return request.command.by?.verb === 'restore' && (args.stage || leftOnlyOnSkippedHosts)

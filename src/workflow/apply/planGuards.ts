@@ -81,8 +81,7 @@ export async function requireGuardsStillAgree(
 ): Promise<void> {
   const { playbook, command } = request
   const { plan, refs, unreachable, findingFacts = [], knownLoss, record } = hosts.observation
-  // Some queries were sent just for the safety checks, and have not been repeated since. Reuse their earlier answers, so that a
-  // healthy cluster costs no extra round trip.
+  // Reuse the earlier answers to the safety checks' own queries, which saves a round trip on a healthy cluster.
   const rereadKeys = new Set(refs.map(factKey))
   const kept = [...findingFacts, ...(knownLoss?.facts ?? [])].filter(([key]) => !rereadKeys.has(key))
   const facts = new Map([...kept, ...read.facts])
@@ -127,10 +126,10 @@ function requireUnlockKeyIfNeeded({ request, hosts, report }: PlannedRun): void 
     readSecretOrThrow(reference)
 }
 
-/** Reports the plan's errors together with those that only a run has, so that one refusal lists them all. */
+/** Throws if the plan has errors or cannot be run here. All problems are reported together, in one error. */
 async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
   const { request, report, args, io } = planned
-  // If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors.
+  // Report a lock first. If another run is in progress, its unfinished changes have probably caused the plan's errors.
   if (hasErrors(report) && !args.dryRun) await requirePlanHostsUnlocked(planned)
   const errorsOfRun = [
     ...checkSecretsCanBeMasked(listPendingSteps(report), request.playbook.topology),

@@ -35,15 +35,15 @@ export interface RunArgs extends DisplayFlags, BackupChoice, ConclusionArgs {
   readonly approvalsFrom?: string
   /** If this run replaces an interrupted run: the git branches whose approval rules applied to the interrupted run. */
   readonly approvalBranches?: readonly string[] | undefined
-  /** The merged commit that `ci apply` applies. The run then stores what a later CI job needs to continue it. */
+  /** The commit that `runbook ci apply` is applying. If set, the run saves extra data so that a later CI job can resume it. */
   readonly mergedCommit?: string
   /** Called with the plan before the guards check it. */
   readonly onPlan?: (report: PlanReport) => void
   /** An earlier plan of the same command, whose findings are not printed again. */
   readonly shownBefore?: PlanReport | undefined
   /**
-   * `runbook repair` runs a series of plans, called stages. This is set if the plan is such a stage. The plan must then not
-   * change healthy cluster members, and is printed as a short summary.
+   * Set if this plan is one of the several plans (stages) that `runbook repair` runs.
+   * Such a plan must not change healthy cluster members, and is printed as a short summary.
    */
   readonly stage?: {
     /**
@@ -51,10 +51,7 @@ export interface RunArgs extends DisplayFlags, BackupChoice, ConclusionArgs {
      * these warnings, and a real run omits them.
      */
     readonly knownCodes: readonly string[]
-    /**
-     * True if this stage would give up a host or go back to older data, but the user has not agreed to that and cannot be
-     * prompted.
-     */
+    /** True if this stage needs the user's consent to lose a host or data, but no prompt is possible. */
     readonly isUnagreed?: boolean
     readonly requireConsent: (report: PlanReport) => Promise<void>
   }

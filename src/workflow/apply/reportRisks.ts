@@ -28,8 +28,8 @@ export function reportRisks(code: number, work: string, findings: readonly Store
 }
 
 /**
- * Runs a command, collects the risks that its plans warn about, and prints these risks at the end. If the command runs as part of
- * `runbook repair`, nothing is printed here, because the repair reports the risks itself.
+ * Runs a command, and afterwards prints the risks that its plans have warned about.
+ * Prints nothing within `runbook repair`, which reports the risks itself.
  */
 export async function reportingRisks<Args extends RunArgs>(
   work: string,
@@ -47,10 +47,7 @@ export async function reportingRisks<Args extends RunArgs>(
   return args.dryRun || args.nesting?.isStage ? code : reportRisks(code, work, findings, io)
 }
 
-/**
- * Like `reportingRisks`, for a command that works on an existing run and makes no new plan. The risks come from the run's saved
- * data and from its playbook.
- */
+/** Prints the risks that remain after an existing run has finished. They come from the run's saved data and its playbook. */
 export async function reportRisksOfRun(code: number, work: string, run: StartedRun, io: Io): Promise<number> {
   if (code !== exits.ok) return code
   const playbook = await tryLoadPlaybookOfRun(run, io)

@@ -83,9 +83,8 @@ function createRun({ request, hosts, report, saved, args, io }: PlannedRun): Sta
 }
 
 /**
- * When this run replaces an interrupted run, it takes over the locks on the hosts in its own plan. This function unlocks the
- * interrupted run's other hosts, such as a host that was removed from the playbook. It does so before the new run starts: if the
- * new run were killed, `runbook status` would not notice the leftover lock.
+ * Unlocks the hosts that an interrupted run has locked and that the new plan does not use.
+ * Call this before the new run starts. If that run were killed first, `runbook status` would not notice the leftover locks.
  */
 async function releaseHostsLeftBehind({ report: { plan }, args, io }: PlannedRun): Promise<void> {
   const replaced = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
@@ -119,8 +118,7 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
       remedy: createFailedRunAdviser(run, mayLeaveClusterDamaged ? createRemedyConsultant(io) : undefined),
     },
-    // Lets the run's summary say whether the cluster is still healthy. If a rollback may follow, the rollback prints that
-    // instead.
+    // Report the cluster's health in the run's summary, unless a rollback may follow and report it later.
     ...(!request.rollsBackIfInterrupted && { readVerdict: () => readVerdictAfterRun(run, io) }),
     recording: {
       ...planRecording(request.playbook, request.command.purpose, observation, at.id, io),
@@ -137,8 +135,8 @@ async function recordKnownImageLossOnHosts({ request, hosts, report, io }: Plann
   const { topology } = request.playbook
   const { knownLoss: registryImageLoss } = hosts.observation
   if (!registryImageLoss) return
-  // A run that changes nothing does not lock the hosts. If any host already knows that images were lost, don't write without a
-  // lock; the next run will tell the remaining hosts.
+  // Avoid writing to the hosts without a lock, which a run without changes does not take.
+  // It is enough that one host knows about the lost images. The next run tells the other hosts.
   const changesNothing = countPendingSteps(report) === 0
   if (changesNothing && isImageLossRecordedOnSomeHost(topology, registryImageLoss)) return
   await recordImageLossUnlessOutdated(topology, registryImageLoss, hosts, io)

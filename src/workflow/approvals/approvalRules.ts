@@ -24,8 +24,8 @@ export interface ApprovalRules {
     readonly [when in RuleName]?: { readonly count: number; readonly of: readonly string[] }
   }
   /**
-   * True if the person who requested a change may be its only approver. If unset, that is allowed only for a rule that lists no
-   * other approver.
+   * True if people may approve their own change without a second approver.
+   * By default, they may do so only if the rule lists no other approver.
    */
   readonly selfApproval?: boolean
 }

@@ -213,9 +213,9 @@ export function findRequiredApprovals(
 }
 
 /**
- * True if there is an approvals.yml next to the playbook, or next to a playbook that it extends. The extended playbooks count so
- * that moving a playbook into a subfolder does not turn off approvals. Their approvals.yml is never used in place of the
- * playbook's own, since a pull request could then pick its rules by changing `extends`.
+ * True if the playbook needs approvals, because it or one of its base playbooks has an approvals.yml in the same folder.
+ * Base playbooks count so that moving a playbook into a subfolder does not turn off approvals.
+ * Their rules are never used, though, since a pull request could then pick its rules by changing `extends`.
  */
 function hasRulesBeside(playbook: string): boolean {
   return [playbook, ...listBasesOfPlaybook(playbook)].some(file =>
@@ -224,8 +224,8 @@ function hasRulesBeside(playbook: string): boolean {
 }
 
 /**
- * Like `findRequiredApprovals`, but returns the rules of every branch that applies. A plan that finishes an earlier run must meet
- * the rules of that run's branches too.
+ * Returns all approval rules that a plan must meet, one set per git branch.
+ * There can be several branches, because a plan that finishes an earlier run inherits that run's rules.
  */
 export function listRequiredApprovals(
   args: ApprovalArgs,

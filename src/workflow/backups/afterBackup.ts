@@ -97,16 +97,15 @@ export async function concludeBackup(
   io.err(wrap(adviseRestic(spec, created)))
   io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
   if (isMarked(created)) io.err(`next: ${formatCommand({ verb: 'status', file })}\n`)
-  // With `backup.trial`, a test restore follows, which prints this hint itself.
+  // Print no hint if a test restore follows (`backup.trial`), because the test restore prints the same hint.
   else if (!spec.isTried) io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
   return doubts
 }
 
 /**
- * A restore can replace one cluster with another, and the restic repository may just have told us of such a replacement. So this
- * works out again which backups were made by a cluster that had already been replaced.
- * If that is true of the new backup, runbook warns. Accepting that warning in the playbook makes this cluster count as the
- * current cluster again.
+ * Flags the backups that a cluster made after a restore had replaced that cluster.
+ * Call this after syncing with the restic repository, which may know of more such replacements.
+ * A flagged new backup causes a warning. If the playbook accepts that warning, this cluster becomes the current cluster again.
  */
 async function settleLineage(
   backups: OpenBackups,
@@ -173,8 +172,7 @@ async function assessNewBackups(
     const reason = examples === undefined || marked === undefined ? marked : `${marked}: ${examples}`
     const isNewest = name === newestOfCluster?.name
     const imageLoss = isMarkedForData ? undefined : reason
-    // If the hosts remember an earlier loss of images, a new backup can show that the loss is over, but only if its image tags
-    // were checked.
+    // A new backup can prove that lost images are back, but only if the backup's image tags were checked.
     const endsLoss = knownLoss.loss !== undefined && tags !== undefined
     // `runbook status` may have no access to the backup store, so also tell the hosts whether this backup lacks images.
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
@@ -221,9 +219,7 @@ export function formatLossWarning(
   )
 }
 
-/**
- * Prints how many image tags the new backup has. Returns true if the new backup is good enough to let older backups be pruned.
- */
+/** Prints how many image tags the new backup has. Returns true if it is safe to prune older backups. */
 async function reportTagsAndJudgeIfMayPrune(
   { store, playbook }: OpenBackups,
   created: BackupSummary,

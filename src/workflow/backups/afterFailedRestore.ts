@@ -11,7 +11,7 @@ import { updateRepositoryHealth } from './hostRecords.ts'
 import { describeBadSnapshot, rememberSnapshotProblems } from './restic.ts'
 
 /**
- * Records the damage that a restore ran into, so that its backup is not chosen again, and names the best other backup.
+ * Flags a backup as damaged after a failed restore, so that it is not chosen again. Suggests the next best backup.
  * @returns the command to type next
  */
 export async function noteBadSnapshots(

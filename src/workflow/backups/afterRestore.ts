@@ -41,8 +41,8 @@ async function rememberIfWhole(
 }
 
 /**
- * If a restore brought back every part of a backup, saves that result as proof that the backup works. Errors are ignored, since
- * the restore has succeeded even if the backup store is unreachable now.
+ * Marks a backup as verified after all of it was restored successfully.
+ * Errors are ignored, since the restore has succeeded even if the backup store is unreachable now.
  */
 export async function rememberOwnRestore(
   playbook: ValidPlaybook,

@@ -53,8 +53,8 @@ export async function concludeTrial(
       [`backup ${backupName} failed its test restore`, ...failures].join('\n  '),
       `the live data is untouched. Fix the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
-  // If the test restore worked but some data was missing, the command fails, but the backup is not flagged as having failed its
-  // test. Otherwise `runbook restore` would prefer an older backup, which probably lacks the same data.
+  // Fail the command because data is missing, but do not flag the backup as bad.
+  // A flag would make `runbook restore` prefer an older backup, which probably lacks the same data.
   const incomplete = [...results].filter(([, result]) => isCopyIncomplete(result))
   if (incomplete.length > 0)
     throw new CommandError(

@@ -53,15 +53,14 @@ export async function readPullableTags(
 export interface AssessedBackup extends BackupSummary {
   readonly isNewlyAssessed?: true
   readonly examples?: string
-  /** True if the backup is flagged as showing a loss of application data, but shows no loss of images. */
+  /** True if this backup was flagged only because application data is missing, not because images are missing. */
   readonly isMarkedForData?: true
 }
 
 /**
- * Lists the backups in the store, newest first. Writes nothing. Some complete backups were never checked for lost images or data,
- * because a drill made them or because runbook was killed. If they belong to this cluster, they are checked now.
- * @param isLossOpen true if the hosts remember an unresolved loss of images. The newest backup is then flagged as showing a loss,
- *   unless it has all images.
+ * Lists the backups in the store, newest first, and says for each whether images or data are missing from it. Writes nothing.
+ * A backup of this cluster that was never checked for that, such as a drill's backup, is checked now.
+ * @param isLossOpen true if images are known to be lost. The newest backup is then flagged unless it has all images.
  */
 export async function listAssessedBackups(
   store: Store,

@@ -140,7 +140,7 @@ export function listProductsForBackup(
 export interface FileProblem {
   readonly file: string
   readonly text: string
-  /** True if the file could not be checked. */
+  /** True if the file could not be checked, so it may be intact after all. */
   readonly mayBeWhole?: boolean | undefined
 }
 
@@ -207,10 +207,9 @@ async function isFileReadableAndNotEmpty(store: Store, path: string): Promise<bo
 const SMALL_FILE_BYTES = 1024 ** 3
 
 /**
- * A restore normally verifies a backup's files first, which means downloading them twice from a remote store. This lists the
- * large files for which that first pass is skipped.
- * Archives of images and application data can be skipped: they are verified during the restore's own download, and can be taken
- * from another backup if that fails. The swarm, UCP and DTR archives must all be verified before any of them is restored.
+ * Lists the large files that are not verified before a restore, to avoid downloading them twice.
+ * This is safe for images and application data: the restore verifies them as it downloads, and can fall back to another backup.
+ * The swarm, UCP and DTR archives must all be verified before any of them is restored.
  */
 export function listLargeFilesToSkipInPrecheck(
   store: BackupSpec['store'],
@@ -247,8 +246,8 @@ export async function rememberCheck(
   try {
     const mayStillBeCompleted = (await store.text(`${name}/SHA256SUMS`)) === undefined
     if (!mayStillBeCompleted) {
-      // `summary.damage` is empty if the file that lists the backup's damaged files was unreadable earlier. The verification may
-      // then have skipped a file that is known to be damaged. So read the list again, and keep the entries that `summary` lacks.
+      // Do not overwrite entries about damaged files that this verification has not seen.
+      // The list of damaged files may have been unreadable when `summary` was loaded, so read it again.
       const noted = Object.entries(await readDamage(store, name))
       const unseen = noted.filter(([file]) => !Object.hasOwn(summary.damage, file))
       await writeDamage(store, name, { ...Object.fromEntries(unseen), ...damage })
@@ -309,10 +308,9 @@ export function describeRestoreSource(
 }
 
 /**
- * Returns the backup with the given name. Without a name, returns this cluster's best complete backup, falling back to the newest
- * backup.
- * Backups that failed a verification or a test restore are normally passed over. With `retriesDamaged` they are not, so that
- * repeating a failed test does not succeed by picking another backup.
+ * Returns the backup with the given name. The default is this cluster's best complete backup, or else its newest backup.
+ * The default skips backups that have failed a verification or a test restore.
+ * Set `retriesDamaged` to include them, so that a repeated test checks the same backup again.
  */
 export async function findNamedOrBestBackup(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,

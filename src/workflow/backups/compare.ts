@@ -46,18 +46,16 @@ interface Expectation {
   readonly set?: BackupSet
   readonly tags?: readonly ListedTag[]
   /**
-   * True if this is the backup that `runbook restore` picks by default, and it is not flagged as showing a loss. Also true for a
-   * later backup that can be restored on top of the default backup to add more images.
+   * True if this backup is the best source of images: the default of `runbook restore`, with no sign of lost images.
+   * Also true for a later backup that adds more images to the default backup.
    */
   readonly isBest?: boolean
   /**
-   * Recovering all images can take two backups: the default backup, and a later backup with more images. If `set` is either of
-   * them, this is the other backup. The loss of images is over only when the tags of both backups can be pulled.
+   * A second backup that is needed to recover all images. `isLater` says whether it is the newer of the two.
+   * The images count as recovered only when the tags of both backups can be pulled.
    */
   readonly other?: { readonly name: string; readonly tags: readonly ListedTag[]; readonly isLater: boolean }
-  /**
-   * True if the tags that could not be pulled when the backup was made count as lost, and the user has not accepted that loss.
-   */
+  /** True if some images were already lost when the backup was made, and the user has not accepted that loss. */
   readonly showsLoss?: boolean
 }
 
@@ -74,10 +72,8 @@ interface RestoreState {
 }
 
 /**
- * Pulls every tag of the registry, and compares the result with the list of tags that was saved in a backup. Then saves on the
- * hosts that tags are missing, or that an earlier loss of images is over.
- * @param restoredBackup the backup that was just restored. It is undefined after a recovery, which is compared with the newest
- *   backup that shows no loss.
+ * Checks that every image tag of a backup can be pulled from the registry. Saves on the hosts whether images are lost.
+ * @param restoredBackup the backup that was just restored. Defaults to the newest backup with no sign of lost images.
  * @returns the result, such as '4,812 of 4,812 tags can be pulled'
  * @throws CommandError 'failed' if tags are missing, or if the registry does not list its tags
  */
@@ -160,8 +156,7 @@ async function requireAllTagsAndSummarize(
   const share = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} ${claim}`
   const result = `${share} (${describeBasis('backup')})`
   const isEmpty = actual.tags.length === 0
-  // If the backup has no list of tags, we cannot tell what the registry should contain. An empty registry then counts as a
-  // failure if the backup held no copy of the images either.
+  // This backup contains neither images nor a list of tags. If the registry is empty after the restore, report a failure.
   const lacksCopy = restoredBackup !== undefined && !expected.tags && backupSet?.images?.kind === 'elsewhere'
   const knownLoss = await readRecordedImageLoss(topology, connection)
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
@@ -176,8 +171,8 @@ async function requireAllTagsAndSummarize(
       const restore = formatCommand({ verb: 'restore', file, flags: { backup: other.name } })
       return [result, ...method, sanitizeOutput(`${symptom}: run \`${restore}\` too`)].join('\n')
     }
-    // Only the best backup can show that an earlier loss of images is over. An older backup, or a backup flagged as showing a
-    // loss, lacks some images itself, so it is not enough that all its tags can be pulled.
+    // Consider the lost images recovered only if the registry matches the best backup.
+    // Matching any other backup proves nothing, because that backup may itself lack images.
     const endsLoss =
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
@@ -200,8 +195,8 @@ async function requireAllTagsAndSummarize(
       ? `${nameSomeTags(otherBroken)} cannot be pulled`
       : `only ${share} (${describeBasis('backup')})`
     const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
-    // `triedSet` names a backup that was restored but did not bring the images back. Set it only if the loss was known
-    // beforehand, because otherwise the restore may not have loaded the images at all.
+    // Remember that restoring this backup did not bring the images back.
+    // This needs the loss to be known beforehand, since only then is the restore sure to have loaded the images.
     const tried = knownLoss.loss &&
       mayHaveLoadedImages &&
       restoredBackup !== undefined && { triedSet: restoredBackup }

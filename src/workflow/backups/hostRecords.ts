@@ -1,5 +1,5 @@
-// Each host keeps a small JSON file (a backup record) per backup, because `runbook status` may have no access to the backup
-// store. This module updates these files with data losses, damaged files, results of test restores, and failed backups.
+// Updates the backup records on the hosts: small JSON files that note lost data, damage and test results for each backup.
+// The hosts keep these records because `runbook status` may have no access to the backup store.
 import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -25,7 +25,7 @@ import { readFactsAfresh, writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 
-/** Given one host's backup records, and the backup records of all hosts, returns the records to write to that host. */
+/** Returns the backup records to write to one host. It gets that host's current records, and the records of all hosts. */
 type RecordChange = (
   records: readonly BackupRecord[],
   ofAllHosts: readonly BackupRecord[],
@@ -48,8 +48,7 @@ export function recordBackupFlawsOnHosts(
 }
 
 /**
- * The hosts remember when a backup showed that an application's data was lost. This clears that warning for the data that has now
- * been restored from another backup.
+ * Clears the hosts' warning about lost application data, once that data has been restored from another backup.
  * @param restoredFiles the files that the restore has read, as paths in the backup store
  */
 export function clearLossMarksOfRestoredFiles(
@@ -145,8 +144,7 @@ export function recordRestoreTrialsOnHosts(
 
 /**
  * Saves on the hosts that a backup has failed. If `runbook resume` later completes the backup, it overwrites this entry.
- * @param hasBegun false if the backup failed before it changed any host. The entry is then not written to hosts that have no
- *   entries of earlier backups.
+ * @param hasBegun false if the backup has not changed any host yet. Hosts without earlier backups are then left untouched.
  */
 export function recordFailedBackupOnHosts(
   playbook: ValidPlaybook,

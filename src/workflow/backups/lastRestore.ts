@@ -15,8 +15,8 @@ const NOTE_FILE = 'restored.json'
 const MAX_READ_SETS = 16
 
 /**
- * The time of the last restore is saved in the backup, and also in this local folder. The backup may be read-only or get pruned,
- * and `runbook status` does not read that file from S3.
+ * Keep a local copy of the time of the last restore.
+ * The copy in the backup is not enough: it may be unwritable or get pruned, and `runbook status` does not read it from S3.
  */
 const openLocalNotes = ({ folder }: ValidPlaybook) => openDirectoryStore(join(folder, '.runbook'))
 const nameLocalNote = ({ topology }: ValidPlaybook): string => `${topology.name}.${NOTE_FILE}`

@@ -75,12 +75,11 @@ export async function findLostImages(
     isUnmarkedBackupOfRunningRegistry(topology, facts, backup) && !mayLackLostImagesUnnoticed(backup, loss)
   const source = chooseImageBackup(topology, listing, accepts)
   const tagsOfBackup = source && (await readTagsIfPossible(playbook, source, io))
-  // The hosts remember a loss of images, yet every sampled tag can be pulled. The sample may consist of tags that were pushed
-  // after the loss, so pull all tags to be sure.
+  // Images were lost earlier, yet a sample of tags looks fine. Pull all tags, since the sample may contain only newer images.
   const isUnclear = loss && unpullableTags?.length === 0
   const tags = isUnclear ? await pullTags(topology, facts, connection) : undefined
-  // A tag whose pull got no answer must be reported as unchecked. If there is no backup with a list of tags to compare with, use
-  // these unanswered tags as the list, so that they are not overlooked.
+  // Compare with the backup's tags.
+  // Without a backup, use the tags whose pull got no answer, so that they are reported as unchecked.
   const comparison = tags && compareInventories(tagsOfBackup ?? listUncheckedTags({ tags }), tags)
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
   if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup)) {
@@ -101,14 +100,14 @@ export async function findLostImages(
       { ...reportLoss(message, chooseRestoreOption(topology, source.set, isEmpty, file)), source },
       file,
     )
-  // If the only symptom is that some sampled images cannot be pulled, a separate check reports that.
+  // Return nothing for a few images that cannot be pulled. A separate check reports those.
   return loss || isEmpty ? reportLoss(message, adviseManualRepair(NO_BACKUP_HELP)) : undefined
 }
 
 /**
- * Reports images that are missing from the registry but exist in a later backup. Suppose images were lost twice. A backup made
- * between the two losses is flagged as lacking images, yet it has the only copy of the images that were pushed after the first
- * loss.
+ * Reports lost images that only a later backup can restore.
+ * This happens when images were lost twice. A backup from between the two losses is flagged as incomplete.
+ * Still, it has the only copy of the images that were pushed after the first loss.
  */
 async function findLostImagesOfLaterBackup(
   playbook: ValidPlaybook,
@@ -231,17 +230,14 @@ async function pullTags(topology: Topology, facts: Facts, connection: Connection
 }
 
 /**
- * Lists the lost tags that restoring the image files could bring back. DTR keeps its tags in a database, so restoring files does
- * not help with a tag that is missing from that database.
+ * Lists the lost tags that restoring the image files could bring back.
+ * That does not work for a tag that is missing from DTR's database.
  */
 function listRestorableTags({ dtr }: Topology, { missing, otherBroken }: Comparison): readonly ListedTag[] {
   return [...missing.filter(({ fault }) => !dtr || fault !== TAG_IS_GONE), ...otherBroken]
 }
 
-/**
- * Returns false if the backup is known to contain none of the lost images, so that restoring it would be pointless. Either list
- * of tags is undefined if it is not known.
- */
+/** True if restoring the backup might bring back a lost image. Pass undefined for a list of tags that is unknown. */
 function mayBackupContainLostImages(
   backedUpTags?: readonly ListedTag[],
   lostTags?: readonly ListedTag[],
@@ -261,8 +257,8 @@ function reportUnreadableStore(reason: string, file: string): Finding {
 function isUnmarkedBackupOfRunningRegistry(topology: Topology, facts: Facts, backup: BackupSummary): boolean {
   const { name, set: backupSet } = backup
   if (isMarked(backup)) return false
-  // `runbook reset` deletes DTR's tags, but leaves the images of the open-source registry in their storage. So only for DTR does
-  // it matter whether the cluster was reset since the backup.
+  // The check for a reset below applies only to DTR.
+  // `runbook reset` deletes DTR's tags, but keeps the open-source registry's images.
   if (!topology.dtr) return backupSet?.registry !== undefined
   const swarmIds = listSwarmIds(topology, facts)
   const isOfRunningDtr = backupSet?.dtr !== undefined && isBackupOf(topology, backupSet, { swarmIds })
@@ -270,8 +266,8 @@ function isUnmarkedBackupOfRunningRegistry(topology: Topology, facts: Facts, bac
 }
 
 /**
- * True if the backup was made after the loss of images but was never checked for missing images, because runbook was killed
- * first.
+ * True if images may be missing from this backup although it is not flagged.
+ * That happens if the images were lost before the backup, and runbook was killed before it could check the backup.
  */
 function mayLackLostImagesUnnoticed(
   { assessment, keptAt: storedAt = '' }: BackupSummary,

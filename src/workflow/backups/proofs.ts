@@ -29,8 +29,8 @@ export interface RestoreRun {
 }
 
 /**
- * Reads a restore's log to determine, for each part of the backup that holds data, whether it was restored completely. A missing
- * database table counts as a failure here, although the restore just warns about it (most of the data is better than none).
+ * Reports, for each part of a backup, whether a restore has brought it back completely. The results come from the restore's log.
+ * A missing database table counts as a failure here, although the restore itself just warns about it.
  */
 export function listProofsOfParts(backupSet: BackupSet, { plan, events }: RestoreRun): readonly Proof[] {
   const started = new Set(events.flatMap(event => (event.kind === 'op-started' ? event.step : [])))
@@ -68,8 +68,8 @@ function findFlawOfData(part: string, lines: readonly string[]): Proof | undefin
 const hasData = ({ data = [] }: BackupSet, part: string): boolean => data.some(({ name }) => name === part)
 
 /**
- * Adds a failed result for each volume or service that the original cluster's playbook says to back up, but that is missing from
- * the backup. It makes no difference whether the cluster that was restored into declares that volume or service.
+ * Adds a failed result for each volume or service that should be in the backup but is missing.
+ * The playbook of the backed-up cluster decides what should be there. The playbook of the restore's target is ignored.
  */
 export function withMissingDataFailed(
   proofs: readonly Proof[],

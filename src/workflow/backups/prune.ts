@@ -11,10 +11,9 @@ import { mustBeNamed } from '../../diagnosis/soundBackups.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /**
- * Lists the backups that belong to the same cluster as the new backup, since several clusters may share a backup store. Backups
- * whose name runbook would not have generated are skipped.
- * After a restore has replaced a cluster, the old cluster may keep making backups. These backups are listed only for the old
- * cluster, and all other backups only for its replacement.
+ * Lists the backups of the cluster that made the new backup. Several clusters may share a backup store.
+ * Backups with a name that runbook did not generate are skipped.
+ * If a cluster keeps making backups after a restore has replaced it, those backups form a separate group.
  */
 function listBackupsOfCluster(
   backupSets: readonly BackupSummary[],

@@ -98,8 +98,8 @@ export async function findSnapshotProblems(
 }
 
 /**
- * Like `findSnapshotProblems`, but also saves what the check has found out about the health of the restic repository and of the
- * cluster's other backups.
+ * Checks the restic repository, and returns the problems of one backup.
+ * Also saves the results for the repository as a whole, and for the cluster's other backups.
  */
 export async function verifyRepository(
   backups: OpenBackups,
@@ -137,8 +137,7 @@ export async function verifyRepository(
 
 /**
  * Adds newly found problems to the saved list of a backup's damaged files.
- * @param isRestWhole true if the backup's other restic snapshots were just read without errors, so that their old entries can be
- *   dropped
+ * @param isRestWhole true if all other restic snapshots of the backup are intact. They are then removed from the list.
  */
 export function rememberSnapshotProblems(
   backups: OpenBackups,

@@ -41,7 +41,7 @@ export interface CheckOptions extends Pick<ChoiceOptions, 'readFacts'> {
   readonly verbose?: boolean | undefined
   /** Flags the chosen backup as in use, so that it is not pruned during the restore. Absent in a dry run. */
   readonly hold?: BackupHold | undefined
-  /** Gets the result of each check. Absent in a dry run, which writes nothing. */
+  /** Callback that saves the result of each verification. Absent in a dry run, which writes nothing. */
   readonly remember?: (summary: BackupSummary, problems: readonly FileProblem[]) => Promise<void>
 }
 
@@ -101,14 +101,14 @@ export async function verifyBackupForRestore(
   )
 }
 
-/** A named backup can be restored even if the store cannot be listed. */
+/** Returns an empty list if the store cannot be listed, since the user can still restore a backup by name. */
 async function listBackupsIfPossible({ store, playbook }: Backups): Promise<readonly BackupSummary[]> {
   return (await listAssessedBackups(store, playbook.topology).catch(ignoreStoreError)) ?? []
 }
 
 /**
- * A later backup may have a newer copy of a volume or of a service's data than the chosen backup. If that copy is intact, it is
- * restored instead. The same goes for the swarm's own state, in a cluster without UCP.
+ * Makes a restore take each volume and service from a later backup, if that backup has an intact copy.
+ * In a cluster without UCP, the swarm's own state is chosen in the same way.
  */
 async function withLaterCopies(
   backups: Backups,
@@ -128,7 +128,7 @@ async function withLaterCopies(
     const later = laterData.get(part.name)
     const copy = later?.data.find(({ name }) => name === part.name)
     const volume = listVolumes(topology).find(one => nameVolumeData(one) === part.name)
-    // The later backup may hold a database dump that cannot be loaded, because the playbook no longer has the commands for that.
+    // Skip a database dump that cannot be loaded because the playbook no longer has a command for loading it.
     const isLoadable = later && copy && (!volume || canRestoreVolumeFromPart(volume, copy))
     const isUsable = isLoadable && (await canUse(later, part.name, file => isFileNeeded(later, file, wanted)))
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)

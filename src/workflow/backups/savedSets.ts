@@ -104,8 +104,8 @@ export async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<strin
     )
   }
   try {
-    // Making a backup does not require permission to list the S3 bucket, so ignore a failed listing. Backups in S3 survive the
-    // loss of this machine anyway, so they can do without a copy in the restic repository.
+    // Ignore a failed listing, since the S3 credentials may allow uploads only.
+    // Skipping the copy into the restic repository is safe, because backups in S3 survive the loss of this machine.
     const wanted = ((await listBackupSummaries(store).catch(ignoreStoreError)) ?? []).filter(belongsThere)
     if (wanted.length === 0) return undefined
     return await withConnectionToHosts(playbook, restic, io, async connection => {
@@ -173,8 +173,9 @@ async function* encodeFiles(store: Store, name: string, files: readonly string[]
 }
 
 /**
- * Copies a backup from the repository into the store. The checksums are written last, so it counts as incomplete until then.
- * @throws DamagedFileError if its snapshot is damaged, which is recorded in the store; StoreError for other failures
+ * Copies a backup from the restic repository into the backup store. The checksums come last, and mark the copy as complete.
+ * @throws DamagedFileError if the restic snapshot is damaged. The damage is also saved in the store.
+ * @throws StoreError for other failures
  */
 export async function fetchSet(
   { snapshot, name }: SavedSet,

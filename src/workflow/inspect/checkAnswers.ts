@@ -113,8 +113,8 @@ function serializeAnswers(answers: readonly Answer[]): string {
       fact,
       host: hosts.indexOf(host) + 1,
       understood: problem === undefined,
-      // True if the anonymized output passes or fails the check in the same way as the real output. False if the parser needs
-      // something that was anonymized, such as a licence.
+      // True if the anonymized output gives the same result as the real output, and so can be used to reproduce it.
+      // That is never so for the licence, because its parser needs the values that were anonymized.
       replays:
         fact !== 'ucp.license' &&
         explainUnexpectedAnswer(definition, args, { ...exit, stdout, stderr }) === problem,

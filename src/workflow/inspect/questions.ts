@@ -20,7 +20,7 @@ import { createRedact } from '../../run/redact.ts'
 import { describeMismatch } from '../../views/failure.ts'
 
 interface Question {
-  /** The hosts to send this query to. If absent, `listQuestions` has special code that builds the query. */
+  /** The hosts to send this query to. Absent for a query that `listQuestions` builds by hand. */
   readonly of?: 'managers' | 'replicas'
   readonly affects: string
   /** Values that the parsed answer must contain if the cluster is healthy. */

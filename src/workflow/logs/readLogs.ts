@@ -46,8 +46,8 @@ const TIMEOUT_MS = 15_000
 const OVERLAP_SECONDS = 5
 
 /**
- * Returns a function that reads a host's logs, and at each further call the lines that are new.
- * @param firstRead how far back the first call reads, and how many lines of each source at most
+ * Returns a function that reads a host's logs. After the first call, it returns only new lines.
+ * @param firstRead limits for the first call: how far back to read, and the maximum number of lines per log
  */
 export function createLogReader(
   host: HostName,

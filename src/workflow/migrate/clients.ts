@@ -154,8 +154,7 @@ function writeClientPlaybook(
   const source = readText(playbook.path)
   const read = createLocalFileReader(playbook.folder)
   const files = typeof source === 'string' && readPlaybookFiles(source, playbook.path, read).files
-  // Copy the connection settings into the new playbook. If the hosts come from an inventory file, they are not copied, and the
-  // new playbook is applied with the same inventory.
+  // Copy the connection settings into the new playbook. Hosts from an inventory file are left out, since that file is reused.
   const [own] = files || []
   const merged = playbook.topology.inventory === undefined ? files && mergeBases(files, read).root : own?.root
   const sections = Object.entries((merged && merged.value) || {})

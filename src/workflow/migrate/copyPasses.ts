@@ -40,7 +40,7 @@ export interface CopyArgs {
 /**
  * Compares two registries, asks for confirmation, and copies the missing images.
  * @param unmigrated a report of the data that will not be migrated, to show to the user
- * @param next the advice to print after a copy that has found images
+ * @param next the advice to print after the copy, if there were any images
  * @throws CommandError if an image could not be copied, or if the last push of a tag is unknown
  */
 export async function compareAndCopy(

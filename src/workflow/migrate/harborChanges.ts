@@ -59,13 +59,13 @@ interface Directory {
   readonly groups: readonly Json[]
 }
 
-/** A role that the file gives to a user or a group. */
+/** A Harbor role that the settings file grants to a user or a group. */
 interface Membership {
   readonly name: string
   readonly role: HarborRole
   /** Harbor's entry, if the user or group is a member already. */
   readonly current: Json | undefined
-  /** Names the user or group in Harbor's API. */
+  /** Identifies the user or group in requests to Harbor's API. */
   readonly entity: object
   readonly help: string
 }

@@ -140,7 +140,7 @@ const splitList = (text = ''): readonly string[] =>
     .map(item => item.trim())
     .filter(Boolean)
 
-/** Parses a list of tags. The name of a repository stands for all its tags. */
+/** Parses a list of image tags. A repository name without a tag selects all tags of that repository. */
 const parseTagPatterns = (text: string): readonly string[] =>
   splitList(text).map(pattern => (pattern.includes(':') ? pattern : `${pattern}:*`))
 

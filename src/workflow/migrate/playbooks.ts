@@ -6,7 +6,7 @@ import type { ValidPlaybook } from '../observe/load.ts'
 
 /** The DTR playbook and the registry playbook of a migration, merged for one run. */
 export interface MigrationPlaybooks {
-  /** The DTR playbook, with the hosts of both playbooks. */
+  /** The old DTR registry's playbook, extended with the hosts of the new registry. */
   readonly dtrPlaybook: ValidPlaybook
   /**
    * The new registry's resolved playbook, with the hosts of both playbooks. File paths are relative to the DTR playbook's folder.

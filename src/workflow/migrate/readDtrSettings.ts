@@ -22,8 +22,8 @@ const PARALLEL = 8
 type FetchList = (subject: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
 
 /**
- * Returns who should get the permissions of a DTR team, or of an organization's owners. That is the LDAP group that the team is
- * synced with, if there is such a group, and otherwise each current member.
+ * Returns who should get the permissions of a DTR team, or of an organization's owners.
+ * For a team that is synced with LDAP, that is the LDAP group. For any other team, it is the current members.
  */
 type ReadHolders = (
   team: string,

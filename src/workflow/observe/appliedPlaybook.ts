@@ -60,9 +60,9 @@ export interface Planned {
 const KEY_SHARED_BY_BALANCERS = /^loadBalancer|externalUrl$/
 
 /**
- * Returns the playbook without the edits that have not been applied to the cluster yet. If there are no such edits, `topology`
- * stays the same object. The hosts get extra queries only if the playbook differs from the last applied version, which the hosts
- * store. These queries contain no secrets.
+ * Returns the playbook without the edits that have not been applied to the cluster yet.
+ * If the playbook has no such edits, `topology` stays the same object.
+ * Only an edited playbook causes extra queries to the hosts, and these queries contain no secrets.
  */
 export async function chooseBaseline(
   playbook: ValidPlaybook,
@@ -76,7 +76,7 @@ export async function chooseBaseline(
   const succeeded = listSucceededMachines(playbook.topology, record)
   const current = record && withSuccessors(record, cluster.sections, playbook.topology, observation.facts)
   const baseline = await leaveOutEdits({ ...playbook, cluster }, observation, connection, io, current)
-  // Without the unapplied edits, the cluster's first manager may be a host that we have not queried yet, so ask the managers now.
+  // Query the managers now. Reverting the playbook's edits may have brought back a manager that we have not queried yet.
   const nodeQueries =
     succeeded.length > 0
       ? listClusterManagers(baseline.topology).flatMap(host => [swarmQuery(host), swarmNodesQuery(host)])
@@ -105,8 +105,7 @@ async function leaveOutEdits(
   const written = { ...playbook, cluster, isOlder }
   const witness = createWitness(written, observation, connection)
   const { contradiction, ...recorded } = await chooseUncontradictedBaseline(written, record ?? {}, witness)
-  // Ask the hosts explicitly what they run. Otherwise the result would depend on which queries the current command happened to
-  // send.
+  // Ask the hosts explicitly what they run, so that the result does not depend on which queries the current command has sent.
   const ofMembers =
     recordedKeys.length > 0 ? await witness.read(listRunningValueQueries(recorded.topology)) : facts
   const backedUp = record?.applied ? {} : await readVersionsOfLostProducts(playbook, facts, connection, io)
@@ -149,7 +148,7 @@ async function leaveOutEdits(
   ]
   if (keys.length === 0) return { ...playbook, findings, baseline: {} }
 
-  // An edit of 'docker.version' cannot reach healthy hosts: a repair installs Docker where it is missing, but never upgrades it.
+  // An edit of 'docker.version' is harmless here, because a repair never upgrades Docker on a healthy host.
   const isEntangled =
     violatedKeys.some(key => key !== 'docker.version') ||
     unfollowedKeys.some(key => isOlder || KEY_SHARED_BY_BALANCERS.test(key))
@@ -162,7 +161,7 @@ async function leaveOutEdits(
   }
   const isSame = topology === asWritten && stackKeys.length + ucpKeys.length === 0
   const edit = classifyEdit(keys, topology, written, record)
-  // Leave out the `cluster` property. Otherwise a run would save on the hosts that it has begun to apply the playbook's edits.
+  // Leave out the `cluster` property, so that a run does not mark the playbook's edits as being applied.
   return {
     ...rest,
     topology: isSame ? asWritten : withStacks,
@@ -171,10 +170,7 @@ async function leaveOutEdits(
   }
 }
 
-/**
- * Ignores unapplied edits to stacks: an edited stack stays at the release that is running, and a stack that was added but never
- * deployed is dropped.
- */
+/** Reverts the unapplied edits to stacks. An edited stack keeps its running release, and a new stack is dropped. */
 function leaveOutUnappliedStackEdits(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
   const runningReleases = mapEditedStacksToRunningRelease(topology, facts)
   const addedStacks = listStacksAddedSinceLastApply(topology, facts, record)
@@ -205,8 +201,8 @@ function listStacksAddedSinceLastApply(topology: Topology, facts: Facts, record:
 }
 
 /**
- * Ignores two kinds of unapplied UCP edits: the promotion of a worker that has not become a manager yet, and a new certificate
- * authority that no manager uses yet.
+ * Reverts two kinds of UCP edits that have not taken effect yet: promoting a worker, and switching to a new
+ * certificate authority.
  */
 function leaveOutUcpEdits(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
   const { ucp } = topology
@@ -239,8 +235,8 @@ function classifyEdit(
       ? { key: `${name}.version`, wished, order: compareVersions(wished, running) }
       : []
   })
-  // If the hosts don't know which git commit was applied, the only sign of an outdated checkout is that it asks for a lower UCP
-  // or DTR version than is running. The open-source registry does not count, because it may be downgraded on purpose.
+  // Without a known git commit, detect an outdated checkout by its versions: it asks for an older UCP or DTR than is running.
+  // The open-source registry does not count, because it may be downgraded on purpose.
   const isBehind =
     !applied?.commit && changes.some(({ key, order }) => order < 0 && key !== 'registry.version')
   if (isOlder || isBehind) return { is: 'older checkout', keys }
@@ -268,8 +264,8 @@ export async function readPlaybookWithoutUnappliedEdits(
   const { runtime, sessions } = connection
   const answers = await readFactsFromHosts(listRecordQueries(topology.name, hostsToAsk), runtime, sessions)
   const copies = readRecordCopies(topology.name, hostsToAsk, answers.facts)
-  // The hosts store the last applied playbook settings, and normally two hosts must agree on them. A single host's copy is
-  // trusted only if the hosts without a copy were wiped, so ask these hosts what is installed on them.
+  // Check whether the hosts without a copy of the last applied settings were wiped.
+  // Normally two copies must agree, but a single copy is trusted if all other hosts were wiped.
   const withoutCopy = hostsToAsk.filter(host => copies.get(host) === null)
   const facts = await createWitness(playbook, answers, connection).read(
     withoutCopy.flatMap(host => listInstallationQueries(topology, host)),

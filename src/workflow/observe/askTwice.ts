@@ -40,10 +40,7 @@ export async function askTwice(queries: readonly FactRef[], known: Facts, connec
   return repeatFailedQueries(queries, first, known, connection)
 }
 
-/**
- * Like `askTwice`, which sends queries and retries failed queries once. If a query was already sent in the first batch
- * (`firstRound`), that counts as its first attempt.
- */
+/** Sends queries, and retries each failed query once. A query that was already sent in `firstRound` gets only the retry. */
 export async function askAfterFirstRound(
   queries: readonly FactRef[],
   { firstRound, unreachable }: { readonly firstRound?: Observed | undefined } & Pick<Observed, 'unreachable'>,

@@ -43,8 +43,8 @@ import type { Observation } from './observation.ts'
 export interface WrittenPlaybook extends Pick<ValidPlaybook, 'topology' | 'without'> {
   readonly cluster: NonNullable<ValidPlaybook['cluster']>
   /**
-   * True if the hosts were last set up from a later git commit than this checkout. Wherever the playbook differs from the hosts,
-   * it is then outdated rather than edited, so all its differences are ignored.
+   * True if this git checkout is older than the commit that was last applied to the hosts.
+   * Its differences from the hosts are then ignored, since they are not intended edits.
    */
   readonly isOlder: boolean
 }
@@ -53,19 +53,18 @@ export interface WrittenPlaybook extends Pick<ValidPlaybook, 'topology' | 'witho
 export interface Candidate {
   readonly sections: ClusterSections
   /**
-   * The settings that are actually in effect. They can differ from `sections`, because some keys are always taken from the
-   * current playbook. `RECORD_RULES` defines which keys these are.
+   * The settings that are actually in effect: `sections`, with some keys taken from the current playbook (see `RECORD_RULES`).
    */
   readonly effective: ClusterSections
   readonly topology: Topology
 }
 
 /**
- * Returns the first of these cluster descriptions that no healthy host contradicts:
- * 1. The settings of the last completed `runbook apply`.
- * 2. If a later apply was started but not finished: the same settings, plus the sections that it has already changed.
- * 3. All settings of that unfinished apply.
- * 4. The current playbook. `contradiction` then says why the settings stored on the hosts are out of date.
+ * Finds out which version of the playbook the healthy hosts are running. Returns the first of these that fits:
+ * 1. The last completed `runbook apply`.
+ * 2. That version, plus the sections that a later, unfinished apply has already changed.
+ * 3. The whole version of the unfinished apply.
+ * 4. The current playbook. `contradiction` then says why the versions stored on the hosts do not fit.
  */
 export async function chooseUncontradictedBaseline(
   written: WrittenPlaybook,
@@ -95,8 +94,7 @@ export async function chooseUncontradictedBaseline(
   const reached = Object.fromEntries(Object.entries(begun.sections).filter(isReached))
   const halfway = await testVersion({ ...applied.sections, ...reached })
   const testedVersions = [halfway, await testVersion(begun.sections), await testVersion(sections)]
-  // If no version matches the hosts, the unfinished apply stopped in the middle of a playbook section. Assume the half-applied
-  // version.
+  // Fall back to the half-applied version. If nothing matches, the last apply has stopped in the middle of a playbook section.
   return (testedVersions.find(({ isAgreed }) => isAgreed) ?? halfway).candidate
 }
 
@@ -126,10 +124,7 @@ export function createWitness(
   return {
     read,
     listAnswers: (): Facts => new Map(facts),
-    /**
-     * True if a host is unreachable or wiped, and the current playbook has taken away one of the roles that the host has in
-     * `recorded`.
-     */
+    /** True if the playbook has been edited to take a role away from an unreachable or wiped host. */
     async isLostHostReplaced(recorded: Topology): Promise<boolean> {
       const answers = await ask(recorded, written.topology)
       const isLost = (host: HostName): boolean => silent.has(host) || isWiped(recorded, answers, host)
@@ -138,8 +133,8 @@ export function createWitness(
       )
     },
     /**
-     * True if an unfinished apply was adding a manager, and the swarm already lists that manager. Such a manager counts toward
-     * the quorum even while it is stopped.
+     * True if an unfinished apply has already added a new manager to the swarm.
+     * That manager affects the quorum even while it is stopped.
      */
     async hasManagerJoined(applied: Topology, begun: Topology): Promise<boolean> {
       const managers = getClusterSpec(applied)?.managers ?? []
@@ -160,9 +155,9 @@ export function createWitness(
 }
 
 /**
- * Checks whether settings that the hosts have stored match what the hosts actually run. The settings are tried first as they are,
- * and then with the lists of hosts taken from the current playbook. If the playbook replaces a lost host, the first try is
- * skipped, because that replacement is part of the repair.
+ * Checks whether the settings that the hosts have stored match what the hosts actually run.
+ * On a mismatch, it tries again with the host lists from the current playbook.
+ * If the playbook replaces a lost host, those lists are used from the start, because the repair needs the replacement.
  * @param versions all versions of the settings that the hosts have stored
  */
 async function testRecordAgainstHosts(
@@ -188,8 +183,8 @@ async function testRecordAgainstHosts(
     first ??= { candidate, contradictions }
     if (contradictions.length === 0) return { ...first, candidate, isAgreed: true }
   }
-  // If the settings that the hosts have stored do not yield a valid playbook, fall back to the current playbook. Keep the stored
-  // settings, though, since they still show which keys were edited.
+  // If the stored settings do not make a valid playbook, use the current playbook.
+  // Keep them anyway, to show which keys were edited.
   const unfollowed = { sections: recorded, effective: sections, topology: written.topology }
   return first ? { ...first, isAgreed: false } : { candidate: unfollowed, contradictions: [], isAgreed: true }
 }
@@ -204,8 +199,8 @@ async function overlayRecordOnPlaybook(
   runningStorage?: object,
 ): Promise<Candidate | undefined> {
   const { written: document, sections: declared, resolveWith: resolveTopologyIfValid } = playbook.cluster
-  // The hosts store only some of the load balancer's settings. If the playbook now has another kind of load balancer or another
-  // frontend, these settings may lack required keys. So fall back to the playbook's own `loadBalancer` section.
+  // As a fallback, use the playbook's own `loadBalancer` section.
+  // The hosts store only part of that section, which may not be enough for another kind of load balancer or frontend.
   const { loadBalancer } = declared
   const fallbackIfRecordedBalancerIsInvalid = loadBalancer ? [{ ...recorded, loadBalancer }] : []
   for (const overrides of [recorded, ...fallbackIfRecordedBalancerIsInvalid]) {
@@ -220,10 +215,9 @@ async function overlayRecordOnPlaybook(
 }
 
 /**
- * Updates a cluster description with what the hosts actually run: the versions of UCP and DTR, DTR's ports, and the folder or NFS
- * export that holds the images.
- * If UCP or DTR is not running, the version in `backedUp` (or else in the playbook) is used if it is lower than the
- * description's. That is because a backup is restored with the version that made it.
+ * Updates a cluster description with what the hosts actually run: the UCP and DTR versions, DTR's ports and the image storage.
+ * If UCP or DTR is not running, its version may be lowered to that of the backup (or else of the playbook).
+ * The reason is that a backup must be restored with the version that made it.
  */
 export async function withRunningValues(
   written: WrittenPlaybook,

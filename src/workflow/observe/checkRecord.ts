@@ -46,8 +46,7 @@ export function withWipedHostsMarked(copies: RecordCopies, topology: Topology, f
 }
 
 /**
- * True for a worker that the playbook promotes to manager in an edit that has not been applied yet. Like a new machine, this host
- * cannot yet have the cluster description that managers store.
+ * True for a worker that is about to be promoted to manager. It cannot have the managers' copy of the cluster description yet.
  */
 function awaitsPromotion(topology: Topology, facts: Facts, host: HostName): boolean {
   const withoutManagers = { ...topology, roles: { ...topology.roles, manager: [] } }
@@ -93,7 +92,7 @@ function checkCommitIsNotOlder(
   const { sections, commit } = playbookVersion
   if (!cluster || !commit) return []
   const stackKeys = listStacksNeedingNewRelease(topology, facts).map(({ spec }) => `stacks.${spec.name}`)
-  // If `--only` selects stacks, nothing else is changed, so differences in the playbook's other sections don't matter.
+  // When `--only` selects stacks, ignore differences in the rest of the playbook, which this run does not apply.
   const sectionKeys = topology.only?.stacks ? [] : listEditedKeys(sections, cluster.sections)
   const customSteps = plan.steps.filter(comesFromPlaybook)
   const changesByCustomStep = customSteps.some(step =>

@@ -34,7 +34,9 @@ export function listBasesOfPlaybook(path: string): readonly string[] {
   return mayExtend(path) ? readExtendsChainOfPlaybook(path).bases : []
 }
 
-/** Saves parsing a file. A quoted key may also spell `extends` with escapes. */
+/**
+ * A quick test for the key `extends`, which avoids parsing most files. It also matches escapes, since they could spell that key.
+ */
 function mayExtend(path: string): boolean {
   const text = readText(path)
   return typeof text === 'string' && /extends|\\[xuU\r\n]/.test(text)

@@ -79,8 +79,8 @@ export function excludeHosts<
       : `${describeMissingHosts(missingHosts, observed.givenUp)}${dropped.length === 0 ? '' : `; left undone: ${droppedText}`}`,
     help,
   }
-  // If a step needs hosts that `--only` or `--limit` has left out, it was checked without querying these hosts. So reword the
-  // step's error to say that the flag is the cause.
+  // Find the errors that `--only` or `--limit` has caused by excluding a host that a step needs.
+  // They are reworded to name the flag.
   const findRefusedStep = (finding: Finding) =>
     isBySelection ? dropped.find(({ step }) => step === finding.step)?.step : undefined
   const findings = observed.findings.flatMap(finding => {
@@ -148,8 +148,8 @@ export function excludeUnneededUnreachable(observed: Observation): Observation {
 }
 
 /**
- * Lets a full restore go ahead without the unreachable hosts, provided that all data is still restored. An unreachable manager or
- * DTR replica may still have the very data that is about to be restored, and is not skipped in that case.
+ * Lets a full restore skip the unreachable hosts, provided that all data is still restored.
+ * An unreachable manager or DTR replica is not skipped if it may still have the data that is about to be restored.
  */
 export function excludeHostsThatRestoreCanSpare(observed: Observation, { roles }: Topology): Observation {
   const silent = [...observed.unreachable.keys()].sort()
@@ -162,8 +162,7 @@ export function excludeHostsThatRestoreCanSpare(observed: Observation, { roles }
     ...(restored.includes('dtr') ? (roles['dtr'] ?? []) : []),
   ]
   const leftOut = plan.steps.filter(({ id }) => reduced.plan.without?.left.some(({ step }) => step === id))
-  // Steps that route clients to the cluster can be postponed. `runbook repair` later configures the load balancers without the
-  // unreachable servers.
+  // Load balancer steps can wait. `runbook repair` runs them later, and leaves out the unreachable servers.
   const leadsClients = ({ kind }: Step): boolean =>
     /^(loadBalancer|acceptance)\.|^dtr\.balanceLogins$/.test(kind)
   const canWait = (step: Step): boolean =>

@@ -14,7 +14,10 @@ import { listMachines, hasSameAddress, labelMachine } from '../../diagnosis/mach
 export const sendsPassword = ({ password, sudo }: Host): boolean =>
   password !== undefined || typeof sudo === 'object'
 
-/** Returns undefined if the machine's address is unknown, or if a cluster member in the playbook now has that address. */
+/**
+ * Chooses the SSH login for a machine that was removed from the playbook.
+ * Returns undefined if its address is unknown, or now belongs to a current cluster member.
+ */
 export function chooseFormerLogin(topology: Topology, machine: Machine) {
   const { address, port, roles, login: route } = machine
   const hosts = Object.values(topology.hosts)
@@ -23,8 +26,8 @@ export function chooseFormerLogin(topology: Topology, machine: Machine) {
   const peer = hosts.find(({ name }) => name === peerName) ?? hosts[0]
   if (!peer || !/^[\w:][\w.:-]*$/.test(address) || inUse.some(host => hasSameAddress(host, machine)))
     return undefined
-  // The user name comes from data stored on the hosts, which must not be able to choose which password we send. If no host in the
-  // playbook has that user name any more, the user is taken from the SSH configuration.
+  // The user name was read from the hosts and is untrusted, so it must not decide which password we send.
+  // If no host in the playbook has that user name, the SSH configuration provides the user.
   const hasUser = (host: Host): boolean =>
     host.user === route?.user && (host === peer || !sendsPassword(host))
   const chosen = route ? [peer, ...hosts].find(hasUser) : peer
@@ -38,8 +41,8 @@ export function chooseFormerLogin(topology: Topology, machine: Machine) {
 }
 
 /**
- * Opens SSH sessions to a machine that was removed from the playbook, and to the playbook's hosts. Returns undefined if no login
- * can be chosen for the removed machine.
+ * Opens SSH sessions to the playbook's hosts, plus one machine that was removed from the playbook.
+ * Returns undefined if there is no login for that machine.
  */
 export async function connectToFormerMachine(
   { topology, folder, hasOwnConnectTimeout }: ValidPlaybook,

@@ -46,8 +46,9 @@ const BALANCER_CONFIGS = new Map([
 ])
 
 /**
- * Finds two kinds of former cluster members: machines that the playbook replaces with other machines, and machines that were
- * declared lost but have come back and are running their services again.
+ * Finds the former cluster members that need attention:
+ * - machines that the playbook has replaced with other machines
+ * - machines that were declared lost, but are running again
  */
 export async function observeFormerMachines(
   playbook: ValidPlaybook,
@@ -57,8 +58,7 @@ export async function observeFormerMachines(
   io: Io,
 ): Promise<Required<Pick<Diagnosis, 'successions' | 'returned' | 'refusingMachines'>>> {
   const { topology } = playbook
-  // A replaced cluster member may still be listed under the playbook's `hosts`. It is then treated as a member for as long as it
-  // is reachable.
+  // A replaced machine still counts as a member as long as it is reachable and listed under the playbook's `hosts`.
   const isListed = (machine: Machine): boolean => labelMachine(topology, machine) in topology.hosts
   const { nodes = [], replicas = [] } = topology.absent ?? {}
   const isAbsent = ({ name, replicaId = '' }: Machine) => nodes.includes(name) || replicas.includes(replicaId)
@@ -81,8 +81,7 @@ export async function observeFormerMachines(
         isUpInSwarm(topology, facts, machine) ??
         (await lookAtFormerMachine(playbook, machine, io, runtime.memory)).units.some(({ active }) => active),
     }))
-  // A node that is still under the playbook's `hosts` and still up in the swarm can be removed by `runbook apply --prune`, so it
-  // is not reported as a machine that has come back.
+  // Do not report a swarm node that `runbook apply --prune` can still remove in the normal way.
   const isLeftToPrune = (machine: Machine): boolean =>
     isListed(machine) &&
     machine.roles.some(role => NODE_ROLES.includes(role)) &&
@@ -111,8 +110,8 @@ export async function observeFormerMachines(
 }
 
 /**
- * Finds machines that were removed from the playbook but still run a user-defined service with a `members.list` command. Such
- * machines still vote in that service's quorum.
+ * Finds machines that were removed from the playbook, but still vote in the quorum of a user-defined service.
+ * Only services with a `members.list` command are checked.
  */
 export async function findMachinesStillServing(
   playbook: ValidPlaybook,
@@ -160,8 +159,8 @@ function lookAtFormerMachine(
 }
 
 /**
- * Looks at the machines that a backup was made of and that are no longer in the playbook. Sorts them into machines that still run
- * their services, machines that refuse our SSH login, and machines that are gone.
+ * Finds out what has become of the machines that are listed in a backup, but no longer in the playbook.
+ * Each is either still running its services, refusing our SSH login, or gone.
  */
 export async function observeMachinesOfBackup(
   playbook: ValidPlaybook,
@@ -199,10 +198,10 @@ export function listUnitQueries(topology: Topology, machine: Machine) {
 }
 
 /**
- * Lists the cluster's systemd units that are active or enabled on a former member. The list is empty unless the machine still
- * belongs to this cluster, which is so in two cases:
- * - The last run that locked the machine was for this cluster, and began before the machine was declared lost.
- * - No run has ever locked the machine, but it stores this cluster's description.
+ * Lists the cluster's systemd units that are still active or enabled on a former member.
+ * The list is empty if the machine may have been reused. It still belongs to this cluster in two cases:
+ * - This cluster was the last to lock the machine, and did so before the machine was declared lost.
+ * - The machine was never locked, but it stores this cluster's description.
  * A load balancer's unit counts only if runbook wrote its configuration, since the machine may run an unrelated web server.
  */
 export async function readServingUnits(
@@ -249,8 +248,8 @@ export async function readServingUnits(
 }
 
 /**
- * A former member's DNS name or floating IP may now point to one of the playbook's current machines. Returns true if the machine
- * with this identity is not one of them. Returns false if the identity is unknown.
+ * True if this machine is certainly not one of the playbook's current machines.
+ * The address cannot tell, because a former member's DNS name or floating IP may now point to a current machine.
  */
 async function differsFromWantedMachines(
   topology: Topology,

@@ -14,9 +14,9 @@ import { readRecordedImageLoss, writeImageLossRecord } from './knownLoss.ts'
 const STORAGE_SWITCH_WITHOUT_IMAGES = 'RB1057'
 
 /**
- * Saves the name of an old image storage on the hosts, in either of two cases:
- * - The backup was made from a different storage than the playbook uses now.
- * - When the backup was made, the hosts already remembered an old storage from an earlier restore.
+ * After a restore, saves on the hosts which image storage the registry used before.
+ * Normally that is the storage that the backup was made from.
+ * If that storage is still in use, the backup may name an earlier one.
  */
 export async function recordFormerStorage(
   topology: Topology,

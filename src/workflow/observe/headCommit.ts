@@ -3,7 +3,7 @@ import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { PlaybookVersion } from '../../diagnosis/record.ts'
 
-/** True if git may find a repository in this folder or above. A bare one has its `HEAD` at the top. */
+/** True if this folder may be inside a git repository. The check for `HEAD` detects a bare repository. */
 function mayBeInRepository(folder: string): boolean {
   if (['.git', 'HEAD'].some(name => existsSync(join(folder, name)))) return true
   const parent = dirname(realpathSync(folder))

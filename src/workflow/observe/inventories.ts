@@ -35,7 +35,7 @@ export function listInventoriesFor(file: string, cwd: string): readonly string[]
   if (!lacksHosts(resolve(cwd, file))) return []
   const listBelow = (root: string): readonly string[] => {
     const files = listYamlFiles(root, cwd, SEARCH_DEPTH)
-    // A folder that has its own playbook without hosts is another project, so its inventories are left out.
+    // Skip the inventories of other projects. We recognize such a project by a playbook without hosts in its folder.
     const otherProjects = files
       .filter(name => lacksHosts(resolve(cwd, name)))
       .map(name => resolve(cwd, dirname(name)))
@@ -105,8 +105,8 @@ export function allowInventoryAsPlaybook(file: string, playbookPath: string, cwd
 }
 
 /**
- * `--after` names an earlier version of the playbook, which may need an inventory file too. This picks the inventory at the same
- * relative path in the earlier version's checkout if it exists, and otherwise the current inventory.
+ * Chooses the inventory file for the earlier playbook that `--after` names.
+ * Prefers the copy in the earlier playbook's own checkout, and falls back to the current inventory.
  */
 export function chooseInventoryOfEarlierVersion(file: string, playbookPath: string, cwd: string): void {
   allowInventoryAsPlaybook(file, playbookPath, cwd)

@@ -124,10 +124,7 @@ export function isImageLossRecordedOnSomeHost(topology: Topology, { loss, facts 
   return !acceptsLostImages(topology) && canonicalJson(noted ?? null) === canonicalJson(loss ?? null)
 }
 
-/**
- * Saves a loss of images like `recordImageLossBeforeRun`. Does nothing if another run has updated the hosts' file about lost
- * images while this run was waiting for the lock.
- */
+/** Saves on the hosts that images were lost, unless another run has saved newer information since we read the hosts. */
 export async function recordImageLossUnlessOutdated(
   topology: Topology,
   known: KnownImageLoss,
@@ -145,9 +142,8 @@ export async function recordImageLossUnlessOutdated(
 }
 
 /**
- * Updates the file in which the registry's hosts remember a loss of images. An undefined `loss` means that the loss is over.
- * Skips hosts that did not answer, and hosts whose file is up to date.
- * @param content the new contents. If `formerStorage` is omitted, the file keeps its current value.
+ * Saves on the registry's hosts whether images are lost. Skips hosts that are unreachable or already up to date.
+ * @param content what to save. An undefined `loss` clears the loss. An omitted `formerStorage` keeps its current value.
  */
 export async function writeImageLossRecord(
   topology: Topology,

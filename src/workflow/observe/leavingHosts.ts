@@ -42,8 +42,8 @@ export async function findLeavingMachines(
 }
 
 /**
- * For each running swarm node that the plan removes, finds the entry in `machines` with the node's name. Skips nodes whose name
- * or address is still in the playbook.
+ * Finds the machines of the running swarm nodes that the plan removes, by matching their names.
+ * Skips nodes whose name or address is still in the playbook.
  */
 export function matchMachinesToLeavingNodes(topology: Topology, facts: Facts, machines: readonly Machine[]) {
   const hosts = Object.values(topology.hosts)
@@ -74,8 +74,8 @@ export function withLeavingMachines(topology: Topology, machines: readonly Machi
 }
 
 /**
- * Lists the machines that a previously saved plan tells to leave the swarm, and that are not in the playbook. A saved plan could
- * be forged, so a machine is accepted only if its login is defined in the playbook and sends no password.
+ * Lists the machines outside the playbook that a saved plan removes from the swarm.
+ * A saved plan could be forged, so only logins that the playbook defines are accepted, and none with a password.
  */
 export function listLeavingMachinesOfPlan(topology: Topology, { hosts, steps }: Plan): readonly Machine[] {
   const leaveSteps = steps.filter(({ kind }) => kind === 'ucp.leave' || kind === 'swarm.leave')

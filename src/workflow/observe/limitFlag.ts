@@ -4,8 +4,8 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 /**
- * Resolves an Ansible host pattern such as 'web:db:&east:!w3'. As there, the order of its parts does not matter: first the
- * plain ones are joined, then those with `&` are intersected, then those with `!` are taken away.
+ * Resolves an Ansible host pattern such as 'web:db:&east:!w3'.
+ * As in Ansible, unions are always applied first, then intersections (`&`), then exclusions (`!`).
  * @param source the flag or command that was given the pattern, for error messages
  */
 export function resolveHostPattern(

@@ -68,11 +68,11 @@ export interface ValidPlaybook extends PlaybookSource {
   readonly set: readonly string[]
   /** Sorted list of the excluded hosts, which are neither queried nor changed. */
   readonly without: readonly HostName[]
-  /** The excluded hosts that the operator has declared lost. Nothing is known of the other excluded hosts. */
+  /** The excluded hosts that the user has declared lost. Any other excluded host may still be alive. */
   readonly declaredLost?: readonly HostName[]
   /**
-   * The managers to choose from when `--only` selects no manager but the run needs one. All except the first are excluded (listed
-   * in `without`) until `readHosts` has found a manager that sees a leader.
+   * Candidates for the swarm manager to query, if the run needs a manager and `--only` selects none.
+   * The first is tried first. The others stay in `without` until `readHosts` has chosen a manager that sees a leader.
    */
   readonly spareManagers?: readonly HostName[]
   /** The warnings and notes that `validate` reports, except those about certificates. */
@@ -83,26 +83,22 @@ export interface ValidPlaybook extends PlaybookSource {
    */
   readonly hasOwnConnectTimeout?: boolean
   /**
-   * Used to compare the playbook with the cluster description that the hosts store. `written` is the playbook as written, and
-   * `sections` is the part of it that an apply stores on the hosts. `resolveWith` resolves the playbook with other sections
-   * swapped in.
+   * Data for comparing the playbook with its last applied version, which the hosts store.
+   * - `written`: the playbook as written
+   * - `sections`: the part of the playbook that the hosts store
+   * - `resolveWith`: resolves the playbook with other values for those sections
    */
   readonly cluster?: {
     readonly written: Playbook
     readonly sections: ClusterSections
     readonly resolveWith: (sections: ClusterSections, storage?: object) => Promise<Topology | undefined>
   }
-  /**
-   * Set once `chooseBaseline` has removed unapplied edits from `topology`, so that it describes the running cluster. `edit`
-   * describes how the playbook differs from that cluster.
-   */
+  /** Set if `topology` describes the running cluster, without the playbook's unapplied edits. `edit` describes those edits. */
   readonly baseline?: {
     readonly edit?: Edit
-    /**
-     * Edited playbook keys whose edit could not be removed from `topology`, because only the playbook can provide their values.
-     */
+    /** Playbook keys that keep their edited value in `topology`, because their old value is not available. */
     readonly unavoidableEditKeys?: readonly string[]
-    /** True if a repair could not avoid rolling out some of the playbook's unapplied edits to healthy cluster members. */
+    /** True if a repair would also apply some pending playbook edits to healthy cluster members. */
     readonly isEntangled?: boolean
   }
   /** Provides made-up secrets for simulated hosts. Set when the values must stay the same across commands, as in a sandbox. */
@@ -129,7 +125,7 @@ export const loadValidPlaybook = (...args: LoadArgs) => load({ toleratesRisks: t
 export const loadPlaybookForItsHosts = (...args: LoadArgs) =>
   load({ toleratesRisks: true, needsNoVariables: true }, ...args)
 
-/** Like `loadValidPlaybook`, for `status`. It ignores the steps of a procedure, so a procedure's inputs need no values. */
+/** Loads a playbook for `runbook status`. Inputs of a one-off procedure need no values, since its steps are ignored. */
 export const loadPlaybookForStatus = (...args: LoadArgs) =>
   load({ toleratesRisks: true, skipsProcedure: true }, ...args)
 
@@ -183,8 +179,7 @@ async function load(
     checked = await check()
   }
   const blanks = needsNoVariables ? listBlankAssignments(checked) : []
-  // If required variables were filled with blanks, load the playbook again without the validation rules, which would otherwise be
-  // checked against the blanks.
+  // If missing variables were filled with blanks, reload without validation. The blanks would cause false errors.
   const loaded =
     blanks.length > 0
       ? loadPlaybook(source, () => [], [...set, ...blanks], toleratesRisks, inventory)

@@ -16,7 +16,7 @@ type Planners = Pick<ReadOptions, 'alsoNeeded' | 'excludedHostsHelp'> & {
 /** A way to query the hosts and build a plan from their answers, over either new or existing SSH connections. */
 export interface Look {
   readonly playbook: ValidPlaybook
-  /** True if the caller has already dealt with the playbook's unapplied edits, so that `playbook` is planned as it is. */
+  /** True to plan `playbook` as it is, because the caller has already removed any unapplied edits. */
   readonly isOfBaseline?: true
   readonly io: Io
   readonly read: (playbook: ValidPlaybook, planners: Planners) => Promise<Planned>

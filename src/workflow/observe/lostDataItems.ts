@@ -16,8 +16,8 @@ import {
 import type { Observation, DataLossReport } from './observation.ts'
 
 /**
- * Reports each volume and service whose data is missing on the hosts but exists in a backup. If the data is on an unreachable
- * host, the report is a warning. If the data is known to be gone, it is an error, which blocks the plan.
+ * Reports each volume and service whose data is missing on the hosts but exists in a backup.
+ * Data that is certainly gone is an error, which blocks the plan. Data on an unreachable host is just a warning.
  */
 export async function addLostDataItems(
   playbook: ValidPlaybook,

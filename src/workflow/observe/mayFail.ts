@@ -17,7 +17,7 @@ export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | unde
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
-/** Removes the unreachable hosts from the plan, provided that `mayFail` would tolerate the failure of all their pending steps. */
+/** Removes the unreachable hosts from the plan, if the playbook allows that many hosts to fail (`mayFail`). */
 export function excludeUnreachableHostsThatMayFail(observed: Observation): Observation {
   const unreachable = [...observed.unreachable.keys()].sort()
   const hasWork = (step: Step): boolean => !step.barrier && !isGoalMet(step, observed.facts)

@@ -40,15 +40,10 @@ export interface Observation {
   readonly before?: LeaseSnapshot
   /** The answers to the first batch of queries, including the extra queries that the caller passed as `prefetch`. */
   readonly firstRound?: Observed | undefined
-  /**
-   * Reports of data that is missing on the hosts. Data is reported if a backup has it, or if the backup store could not be read.
-   */
+  /** Data that is missing on the hosts, and that a backup has or might have. */
   readonly losses?: readonly DataLossReport[]
   readonly knownLoss?: KnownImageLoss
-  /**
-   * The cluster description that the hosts store. It is kept here so that the safety checks can reuse it when they are repeated
-   * after the hosts are locked.
-   */
+  /** The cluster description that the hosts store. The safety checks reuse it when they run again after locking. */
   readonly record?: ClusterRecord | undefined
 }
 
@@ -131,8 +126,7 @@ export async function observeHosts(
       ...facts,
       ...[...(earlier?.facts ?? []), ...observed.facts].filter(([key]) => asked.has(key)),
     ])
-    // A query may take an argument from a host that the user has excluded, and then fails as if that host were unreachable. The
-    // query stays unanswered, but don't report the excluded host as unreachable.
+    // Do not report an excluded host as unreachable. A query fails with that error when it needs a value from an excluded host.
     for (const [host, error] of observed.unreachable)
       if (!without.includes(host)) unreachable.set(host, error)
   }
@@ -140,8 +134,8 @@ export async function observeHosts(
 }
 
 /**
- * Lists the queries that are needed just for warnings and errors, and that can go into the first batch because they depend on no
- * other answer. Skips hosts that the plan itself does not query, since they may be unreachable.
+ * Lists the queries for warnings and errors that can be sent early, in the first batch.
+ * Skips hosts that the plan itself does not query, since they may be unreachable.
  */
 function listExpectedFindingQueries(
   topology: Topology,

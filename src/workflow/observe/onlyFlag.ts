@@ -17,12 +17,14 @@ export interface OnlySelection {
   readonly only: SelectedScope
   readonly out: readonly HostName[]
   /**
-   * The managers to choose from when `--only` selects no manager but the run needs one. All except the first are also in `out`.
+   * Candidates for the swarm manager to query, if the run needs a manager and `--only` selects none. `out` has all but the first.
    */
   readonly spareManagers?: readonly HostName[]
 }
 
-/** One term of `--only`, resolved to hosts, a step or a stack. `--tags`, `--skip-tags`, `--start-at` and `--limit` become terms too. */
+/**
+ * One item of the `--only` list, such as a host or a step. Other selection flags, such as `--tags`, are stored in this form too.
+ */
 type OnlyTerm = { readonly word: string } & (
   | { readonly hosts: readonly HostName[] }
   | { readonly step: string }

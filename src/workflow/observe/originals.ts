@@ -10,8 +10,8 @@ import { listRunnablePlaybooksBasedOn, listBasesOfPlaybook } from './environment
 import { listNeighbours } from './inventories.ts'
 
 /**
- * Returns a function that rewrites the stacks' inherited `client` checks, so that they no longer send requests to the cluster
- * they were written for. Also returns warnings about the rewritten checks.
+ * Keeps a playbook that extends another from sending its test requests (`client` checks) to the other playbook's cluster.
+ * Returns a function that rewrites the inherited checks, and warnings about the rewritten checks.
  */
 export function redirectClientsOfEnvironment(path: string, topology: Topology, set: readonly string[]) {
   const originals = listOriginals(path, topology, set)
@@ -24,8 +24,8 @@ export function redirectClientsOfEnvironment(path: string, topology: Topology, s
 }
 
 /**
- * Lists the other clusters whose playbooks this playbook extends. If this playbook declares itself a `copy`, the other
- * environments with the same base playbook are listed too.
+ * Lists the clusters from which this playbook may have inherited settings: those of its base playbooks.
+ * For a playbook marked as a `copy`, this includes the other environments with the same base playbook.
  */
 function listOriginals(path: string, topology: Topology, set: readonly string[]): readonly Topology[] {
   const bases = listBasesOfPlaybook(path)

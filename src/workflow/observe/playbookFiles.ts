@@ -3,7 +3,9 @@ import type { ReadLocal } from '../../playbook/localFile.ts'
 import { createLocalFileReader, readPlaybook, readText } from '../../playbook/read.ts'
 import { loadWithAllRules } from './load.ts'
 
-/** Lists a playbook and the files and folders that it reads, except for secrets. Relative names start at its folder. */
+/**
+ * Lists a playbook and the files and folders that it reads, except for secrets. Relative paths start at the playbook's folder.
+ */
 export async function listPlaybookFiles(
   path: string,
   assignments: readonly string[] = [],

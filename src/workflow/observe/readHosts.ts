@@ -75,9 +75,9 @@ export type Purpose =
 const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'converge', 'recover', 'collect', 'backup']
 
 /**
- * Commands that work on a running cluster turn errors about a risk into warnings, unless the command's own work would cause the
- * harm. This table lists the operations that each kind of plan may perform. `recover` can list every kind of recovery, because
- * the chosen recovery procedure has already dropped the errors that concern other kinds only.
+ * The operations that each kind of plan may perform. A risk that these operations cause blocks the plan.
+ * Other risks are just warnings for commands that maintain a running cluster.
+ * `recover` lists every kind of recovery, because each recovery procedure has already dropped the errors that do not concern it.
  */
 const WORK_OF_PURPOSE: { readonly [purpose in Purpose]?: readonly BlockedCommand[] } = {
   converge: ['recover', 'rebuild'],
@@ -92,7 +92,7 @@ export interface ReadOptions {
   /** Default: 'apply'. */
   readonly purpose?: Purpose
   readonly pins?: PinnedHostKeys | undefined
-  /** Any value. The secrets that it refers to are loaded along with the plan's secrets. */
+  /** Extra data to scan for secret references. Those secrets are loaded along with the plan's secrets. */
   readonly alsoNeeded?: unknown
   /** Extra queries to send with the plan's first batch of queries. Their answers are in `observation.firstRound`. */
   readonly prefetch?: readonly FactRef[]
@@ -226,14 +226,14 @@ export async function guardPlan(
   const safe = addSafetyFindings({ ...observation, givenUp }, without, topology, isApplyOrConverge)
   const skipped = [...without, ...observation.unreachable.keys()]
   const hasAllProducts = topology.only?.products === undefined
-  // Check for lost registry images, except in a migration, which mixes two playbooks, and in a plan that just starts a stopped
-  // cluster, since the next plan does the check.
+  // Check for lost registry images. A migration skips this, because it mixes two playbooks.
+  // A plan that just starts the cluster skips it too, and leaves the check to the next plan.
   const knownLoss =
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
       : await readKnownImageLoss(topology, observation.facts, skipped, connection)
-  // If the hosts have not stored what was last applied, a repair can only follow the playbook, including its unapplied edits. So,
-  // as in `runbook apply`, a warning about a problem that the plan would create becomes an error.
+  // Without a stored copy of the last applied playbook, a repair has to apply the current playbook, including any edits.
+  // It therefore gets the same strict checks as `runbook apply`.
   const recordCopies = getRecordOfLastApplyByHost(playbook, observation)
   const lacksRecord = recordCopies.size > 0 && !findAgreedRecord(recordCopies)
   const record = observation.record ?? findAgreedRecord(recordCopies)
@@ -346,7 +346,7 @@ export function requireNoErrorFindings({ findings }: Pick<Observation, 'findings
   requireNoErrors({ findings: findings.map(finding => ({ finding })) })
 }
 
-/** Throws if a plan has errors. The message is the only place that shows them: see `leaveErrorsToRefusal`. */
+/** Throws if a plan has errors. The exception lists them all, because they were not printed with the plan. */
 export function requireNoErrors(report: RefusedPlan): void {
   if (hasErrors(report)) throw new CommandError('refused', ...describeRefusal(report))
 }

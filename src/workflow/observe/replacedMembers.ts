@@ -7,8 +7,8 @@ import type { Observation } from './observation.ts'
 import { getEffects, isRemoval } from '../../products/stepEffects.ts'
 
 /**
- * Warns about managers and DTR replicas that a recovery drops from the cluster, and that were already removed from the playbook.
- * The recovery procedure cannot warn about them itself, since they appear only in the cluster description that the hosts store.
+ * Warns that managers or DTR replicas must not come back after a recovery has dropped them from the cluster.
+ * This covers machines that are no longer in the playbook, which the recovery procedure does not know about.
  */
 export function warnOfReplacedMembers(playbook: ValidPlaybook, observation: Observation): readonly Finding[] {
   const { plan, facts } = observation

@@ -156,8 +156,8 @@ export function mayStoreLackSets(
 }
 
 /**
- * Lists the backups in the restic repository that the backup store lacks and that a restore might prefer. Skips backups that are
- * known to be damaged. Also skips backups older than the store's best backup, since they may have been pruned from the store.
+ * Lists the backups that are worth fetching from the restic repository into the backup store.
+ * Skips damaged backups. Also skips backups older than the store's best backup, which may have been pruned on purpose.
  */
 function listUnfetchedSets(
   topology: Topology,
@@ -178,8 +178,8 @@ function listUnfetchedSets(
 }
 
 /**
- * Lists the backups to copy from the restic repository into the backup store before a restore, oldest first. Once they are
- * copied, calling this again may return more.
+ * Lists the backups to copy from the restic repository into the backup store before a restore, oldest first.
+ * Call this again after copying them, since they may reveal that more are needed.
  * @param named the backup that the user has asked for
  */
 export function listSetsToFetch(
@@ -194,8 +194,8 @@ export function listSetsToFetch(
   const unfetched = listUnfetchedSets(topology, listing, complete)
   const ofStore = complete.flatMap(({ set }) => (set?.cluster === topology.name ? tagCluster(set) : []))
   const clusters = new Set([...ofStore, ...sets.map(({ cluster }) => cluster)])
-  // If the backups come from several clusters, one cluster may have replaced another after a restore. When the repository has no
-  // entry about that, fetch each cluster's first backup, which shows whether and when it happened.
+  // With backups from several clusters, we need to know whether one cluster has replaced another after a restore.
+  // If the repository does not say, fetch each cluster's first backup to find out.
   const mayShowTakeover = (saved: SavedSet): boolean =>
     takeovers.length === 0 && clusters.size > 1 && saved === sets.find(one => one.cluster === saved.cluster)
   return sets

@@ -46,10 +46,7 @@ import type { Observation, DataLossReport } from './observation.ts'
 import { chooseRestore, withSwarmOf } from '../../diagnosis/chooseRestore.ts'
 import { isAboutDeadMembers, areOldMembersDown } from '../../products/registry/newMembers.ts'
 
-/**
- * Detects that the plan would install an empty cluster or registry although a backup has its data. Returns a report that advises
- * restoring that backup.
- */
+/** Reports that a backup should be restored, if the plan would install an empty cluster or registry in place of lost data. */
 async function findLossThatPlanWouldHide(
   playbook: ValidPlaybook,
   observation: Observation,
@@ -84,8 +81,8 @@ async function findLossThatPlanWouldHide(
 }
 
 /**
- * Some hosts that may still have the data were not queried, so we don't know that it is lost. In that case the plan is still
- * refused, but this rewords the error so that it neither claims a loss nor advises a restore.
+ * Softens an error about lost data if some hosts were not queried, since they may still have the data.
+ * The plan is still refused, but the error no longer advises a restore.
  */
 function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly HostName[]): DataLossReport {
   if (unasked.length === 0 || report.data.is === 'intact') return report
@@ -96,9 +93,9 @@ function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly
 }
 
 /**
- * The only backup with the lost data may be damaged, or may come from a cluster that a restore had already replaced. Such a
- * backup still proves that data was lost, so `runbook apply` must not install an empty cluster. But it cannot be restored
- * automatically, so this replaces the advice to restore it with manual instructions.
+ * Replaces the advice to restore a backup with manual instructions, if that backup cannot be restored automatically.
+ * The backup may be damaged, or may come from a cluster that had already been replaced.
+ * It still proves that data was lost, so `runbook apply` must not install an empty cluster.
  */
 export function adviseToMendBackupFirstIfDamaged(
   lossReport: DataLossReport,
@@ -123,9 +120,7 @@ export function adviseToMendBackupFirstIfDamaged(
   return leaveToPerson(CLUSTER_REPLACED, help)
 }
 
-/**
- * Puts the errors and warnings about lost data first. They replace any entry that reports the same loss without naming a backup.
- */
+/** Puts the errors and warnings about lost data first, and removes less detailed reports of the same losses. */
 export function withLossFindingsFirst<F extends { readonly code: string; readonly message: string }>(
   findings: readonly F[],
   losses: readonly F[],
@@ -170,8 +165,8 @@ export async function addLostDataFinding(
 type Listing = readonly BackupSummary[] | { readonly unreadable: string }
 
 /**
- * Lists the backups that a restore can choose from. An unreadable backup might be the newest backup. In that case the whole store
- * is reported as unreadable, unless the user has named another backup to restore.
+ * Lists the backups that a restore can choose from.
+ * Reports the store as unreadable if the newest backup may be unreadable, unless the user has named another backup.
  */
 export async function listBackupsToChooseFrom(
   playbook: ValidPlaybook,
@@ -247,8 +242,8 @@ function reportLossAndItsBackup(
   }
   const choice = chooseRestore(topology, backupSets, { loss })
   if (choice === undefined) return undefined
-  // Check the backup with the newest swarm state, even if the host that made it is no longer a manager in the playbook. The user
-  // is then advised to make that host a manager again, just as for a backup that has no flaws.
+  // Always check the backup with the newest swarm state.
+  // If the host that made it is no longer a manager in the playbook, the user is advised to make it a manager again.
   const newest = { ...choice.source, set: withSwarmOf(choice.newestSwarm, choice.source.set) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = checkBackupIsRestorable(topology, newest.set, facts)
@@ -261,16 +256,15 @@ function reportLossAndItsBackup(
   const lossReport = asIntactIfAccepted(
     adviseToMendBackupFirstIfDamaged({ data, source: newest, finding: report }, file),
   )
-  // The old registry hosts are down, and nobody has seen that their storage is empty. A warning is enough: `runbook apply` starts
-  // a new registry host only on a storage that has the old hosts' marker files, as a replica of the old storage does.
+  // The old registry hosts are down, so we cannot tell whether their images are lost. A warning is enough here,
+  // because `runbook apply` refuses to start a new registry host on a storage that lacks the old hosts' marker files.
   if (isStorageEmptied === false && areOldMembersDown(topology, facts))
     return { ...lossReport, finding: { ...lossReport.finding, severity: 'warning' } }
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
   if (loss.part === 'dtr' || !isUninstalled || !wasClusterResetSinceBackup(topology, facts, newest.name))
     return lossReport
-  // The user has run `runbook reset` since the backup, so an empty cluster is expected, and `runbook apply` continues with a
-  // warning. A reset does not touch the image storage, though. If that storage is empty too, `runbook status` still advises a
-  // restore.
+  // An empty cluster is expected after `runbook reset`, so `runbook apply` continues with a warning.
+  // An empty image storage still counts as a loss, because a reset does not touch that storage.
   const finding = warnOfInstallAfterReset(loss, newest.name)
   return loss.isStorageEmptied ? { ...lossReport, finding } : { finding, data: INTACT }
 }

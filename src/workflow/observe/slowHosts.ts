@@ -40,7 +40,7 @@ export async function reportSlowHostsDuring<T>(
   using _timer = setInterval(() => {
     const slowHosts = [...pendingCalls].flatMap(([host, calls]) => (calls > 0 ? [host] : []))
     if (slowHosts.length === 0) return
-    // A dead host is often the reason why the others are slow.
+    // Name the unreachable hosts too, because the slow hosts are often waiting for them.
     const cause = unreachable.size === 0 ? '' : `${nameHosts([...unreachable])} cannot be reached; `
     const report = `${cause}waiting for an answer from ${nameHosts(slowHosts)}\n`
     if (report !== lastReported) print(report)

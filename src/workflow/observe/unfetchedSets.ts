@@ -26,8 +26,8 @@ const ABSENT_HELP =
   'this is normal for a first installation. After a loss, do not apply: run `runbook repair FILE` once the hosts reach the repository'
 
 /**
- * Hosts without data may mean a first installation, or a data loss. This adds a warning if the answer depends on backups in the
- * restic repository that have not been copied into the backup store yet.
+ * Warns if data is missing on the hosts, and the restic repository may have backups that were not fetched yet.
+ * Without those backups, we cannot tell a first installation from a data loss.
  */
 export async function addUnfetchedSets(
   playbook: ValidPlaybook,

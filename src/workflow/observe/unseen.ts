@@ -20,8 +20,8 @@ export function warnOfUnseenCluster(
   const names = parts.map(({ name }) => name).join(' and ')
   const message = `the state of ${names} is unknown: ${formatHostRanges(hosts)} gave no usable answer. For ${firstQuery.fact} on ${firstQuery.host}, ${reason}`
   const help = `check the load, Docker and the storage there, then try again${hosts.length === 1 ? `; or plan for the other hosts with --without ${firstQuery.host}` : ''}`
-  // The warning about the unknown cluster state replaces the reports of individual failed queries. No command suggests running
-  // such a plan. If a script runs it anyway, the safety checks refuse it once the hosts are locked.
+  // Show one warning about the unknown cluster state, in place of one for each failed query.
+  // If a script runs this plan anyway, the safety checks refuse it once the hosts are locked.
   const others = observation.findings.filter(finding => !means(finding, 'queryFailed'))
   return { ...observation, findings: [createFinding('RB1148', [], message, help), ...others] }
 }

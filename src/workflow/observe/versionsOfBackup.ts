@@ -12,8 +12,7 @@ import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 
 /**
- * If UCP or DTR is gone, and so is the cluster description that the hosts store, only a backup can tell which version was
- * running. Returns the versions from that backup.
+ * Reads the UCP and DTR versions from a backup. This is the last resort when the hosts no longer know which versions they ran.
  */
 export async function readVersionsOfLostProducts(
   playbook: ValidPlaybook,

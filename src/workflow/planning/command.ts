@@ -23,14 +23,11 @@ export interface Command {
    * after the hosts have answered, but the secrets must be read up front with all others.
    */
   readonly alsoNeeded?: unknown
-  /** For a restore: lists the data in the backup that can be restored into the given cluster configuration. */
+  /** For a restore: lists the data in the backup that the given playbook has a place for. */
   readonly listRestorable?: (topology: Topology) => readonly string[]
   /** For a full restore, the registry that was backed up. */
   readonly registryOfBackup?: BackupSet['registry']
-  /**
-   * Returns true if this command should start a stopped cluster before doing its own work.
-   * In that case runbook first makes a plan that just starts the cluster, and plans the command again afterwards.
-   */
+  /** Returns true if a stopped cluster must be started first. runbook then runs a start plan, and plans this command again. */
   readonly startsCluster?: (planned: Planned) => boolean
   /** True if the plan must be refused when it would change a healthy cluster member. Set for the stages of `runbook repair`. */
   readonly sparesHealthyMembers?: boolean

@@ -47,8 +47,8 @@ export function buildRestoreCommand(source: RestoreSource, from?: string): Comma
     purpose: 'restore',
     products: from === undefined ? productsForRestore(source) : productsForCopy(source),
     ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
-    // With `listRestorable`, a restore may apply pending playbook edits in order to bring back more data.
-    // `runbook repair` must never apply such edits, so it does not get this function.
+    // Omit `listRestorable` within `runbook repair`.
+    // It would let the restore apply pending playbook edits, which a repair must not do.
     ...(!isStage && { listRestorable: topology => listRestorableData(topology, source) }),
     ...(!only && from === undefined && { registryOfBackup: source.set.registry }),
     alsoNeeded: hasSnapshots(source) && source.restic,
@@ -64,13 +64,15 @@ export const buildBackupCommand = (
   by: { verb: 'backup', set: name },
   purpose: 'backup',
   products: listProductsForBackup(playbook, name, hasRegistryLogin, killedBackupName),
-  // One dead worker must not block the backup.
+  // Let the backup continue if a worker that it does not need is unreachable.
   skipsUnneededHosts: true,
   excludedHostsHelp: 'the backup is complete anyway, because it needs no data from the skipped hosts',
   alsoNeeded: playbook.topology.backup?.restic,
 })
 
-/** Every host must answer. A skipped one would still accept pushes, and the collection could delete those new images. */
+/**
+ * Garbage collection needs every host to be reachable. A skipped host would still accept pushes, whose images could be deleted.
+ */
 export const buildCollectCommand = (untagged: boolean | undefined): Command => ({
   by: { verb: 'collect', ...(untagged && { untagged }) },
   purpose: 'collect',

@@ -31,7 +31,7 @@ import type { StoredRun } from '../runs/runFolder.ts'
 export type DiagnosedCluster = ObservedPlaybook & { readonly diagnosis: Diagnosis }
 
 /**
- * The two ways of asking about a stopped run. `runbook status` passes the diagnosed cluster, to learn the best next action.
+ * The input for judging a stopped run. `runbook status` passes the diagnosed cluster, to learn the best next action.
  * `runbook resume` passes a connection to the hosts, to learn whether resuming would do harm.
  */
 export type RunQuestion =
@@ -43,9 +43,9 @@ export type RunQuestion =
     }
 
 export interface RunJudgment {
-  /** The run's state, judged only by whether its original plan can be resumed. */
+  /** Whether the run can be resumed with its original plan. */
   readonly ofOldPlan: RunState
-  /** The run's state, taking into account whether a new plan would be accepted instead. The user's advice is based on this. */
+  /** The state on which the user's advice is based. It also considers whether a new plan would be accepted. */
   readonly state: RunState
   readonly evidence: RunEvidence
 }
@@ -75,8 +75,8 @@ export async function judgeStoppedRun(
 }
 
 /**
- * Asks the hosts what has happened since the run stopped. Also checks whether the run was abandoned or would fail again.
- * Those two checks affect the advice of `runbook status`, but never make `runbook resume` refuse.
+ * Collects the evidence that `runbook status` needs to advise on a stopped run.
+ * This includes whether the run was abandoned or would fail again, neither of which blocks `runbook resume`.
  */
 async function readSignsForAdvice(
   run: StoredRun,
@@ -93,8 +93,8 @@ async function readSignsForAdvice(
   const gone = ofHosts.silentHosts?.find(host => !lockableHosts(playbook.topology).includes(host))
   const journal = replayJournal(run)
   const wasResumed = run.past.events.filter(({ kind }) => kind === 'run-started').length > 1
-  // A local file that a step uploads may have changed even though the playbook does not count as edited.
-  // The journal records a step that ran into such a file as interrupted, so check the files in that case too.
+  // An interrupted step may mean that a local file has changed before its upload.
+  // So check the files even without a playbook edit.
   const wasInterrupted = [...journal.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
   return {
     ...ofHosts,
@@ -124,13 +124,12 @@ async function addSignsOfNewPlan(
   const isOutdated = state.is === 'outdated'
   const abandonIfOutdated = (consequence: string): RunEvidence =>
     isOutdated && cluster ? { ...signs, givenUp: `${state.why}${consequence}` } : signs
-  // A new plan for a rollback would repeat the run that it undoes.
+  // Never suggest a new plan for a rollback, because it would redo the changes that the rollback undoes.
   if (plan.steps.some(isUndo)) return abandonIfOutdated(', so the rollback cannot be finished')
-  // Never advise replanning a reset: following advice must not start the removal of a cluster.
+  // Never suggest a new plan for `runbook reset`. A user who just follows our advice must not end up deleting a cluster.
   if (origin.by?.verb === 'reset') return abandonIfOutdated('; run the reset again if you still want it')
   const rest = getUnfinishedWork(run, replayJournal(run))
-  // If the run used other `--set` values than this command does, the old and new plans would differ even though nothing is wrong
-  // with the run. Do not compare the plans in that case.
+  // Compare the old and new plans only if they use the same `--set` values. Other values would cause false differences.
   const canCompare = cluster
     ? isDeepStrictEqual(origin.set ?? [], cluster.playbook.set) && !signs.namedRestore?.isDataBack
     : findNextLoss(plan, rest) !== undefined

@@ -36,8 +36,7 @@ export async function planRunAgain(run: StartedRun, givenIo: Io): Promise<PlanTr
     await sessions.closeAll()
     if (listMissingHosts(planned).length > 0) return { isAccepted: false, newPlan: undefined }
     const errors = listErrors(observation)
-    // When picking the error to report, skip the error that demands a fresh backup.
-    // The run had a fresh backup when it began, and that backup is outdated only because of the run's own changes.
+    // Do not report that a fresh backup is needed. The run began with one, and only its own changes have outdated that backup.
     const refusal = errors.find(finding => !means(finding, 'backupRequired'))?.message
     return { isAccepted: errors.length === 0, newPlan: { ...observation, refusal } }
   } catch (error) {

@@ -15,8 +15,8 @@ import type { Command } from './command.ts'
 import { planTowardBaseline } from './towardRecord.ts'
 
 /**
- * A command's plan, with its errors and warnings. If a stopped cluster has to be started first, this is the plan for starting it,
- * and `command` is that start command instead of the requested command.
+ * A command's plan, with its errors and warnings.
+ * If the cluster is stopped, this may be a plan that just starts it. `command` is then the start command.
  */
 export interface CommandPlan extends Planned {
   readonly command: Command

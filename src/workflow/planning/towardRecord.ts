@@ -27,8 +27,8 @@ const rejoinsNoHost = ({ by }: Command, { hosts }: Planned): boolean =>
 
 /**
  * Reads the hosts and makes a command's plan.
- * Repairs, restores, backups and garbage collections are planned from the configuration that was last applied (the "baseline"),
- * which leaves out pending playbook edits. All other commands are planned from the playbook as it is written.
+ * Repairs, restores, backups and garbage collections use the last applied playbook, and so ignore pending edits.
+ * All other commands use the playbook as it is written.
  */
 export async function planTowardBaseline(command: Command, look: Look): Promise<Planned> {
   const { by, purpose } = command
@@ -40,8 +40,8 @@ export async function planTowardBaseline(command: Command, look: Look): Promise<
   const movesVolume = by?.verb === 'restore' && by.only?.to !== undefined
   if (!TOWARD_BASELINE.includes(purpose) || movesVolume) return asWritten
   const { playbook, hosts } = asWritten
-  // The hosts store the configuration that was last applied, but a backup queries only the hosts that should hold data.
-  // If a playbook edit has replaced those hosts, that configuration must be read from the remaining hosts.
+  // A backup queries only the hosts with data. If an edit has replaced those hosts, none of them knows the last applied playbook,
+  // so read it from the other hosts.
   const mayHaveMissedRecord =
     purpose === 'backup' &&
     isRefused(asWritten) &&
@@ -61,9 +61,9 @@ export async function planTowardBaseline(command: Command, look: Look): Promise<
   const neededEdit = warnIfRestoreNeedsEdit(command, look.playbook, baseline)
   if (neededEdit) return withFindings(asWritten, [neededEdit])
   const planned = withLockAgainstConcurrentApply(await read(baseline), asWritten)
-  // If the plan for the last applied configuration is refused, try the edited playbook instead. This helps in two cases:
-  // - An old backup may need hosts or ids that appear only in the edited playbook.
-  // - An edit may list a removed host again, and `runbook apply` is refused until that host has rejoined.
+  // Fall back to the edited playbook if the plan for the last applied playbook is refused. This helps in two cases:
+  // - An old backup needs hosts or ids that appear only in the edited playbook.
+  // - An edit adds a removed host back, and that host must rejoin before `runbook apply` is allowed.
   const mayNeedEdit = purpose === 'restore' || rejoinsNoHost(command, planned)
   const fitsOnlyPlaybook = mayNeedEdit && isRefused(planned) && !isRefused(asWritten)
   await (fitsOnlyPlaybook ? planned : asWritten).hosts.sessions.closeAll()
@@ -76,8 +76,8 @@ function withFindings({ playbook, hosts }: Planned, findings: readonly Finding[]
 }
 
 /**
- * The backup may hold data for a component that the playbook declares, but that was never applied to these hosts.
- * Restoring that data means applying the pending playbook edit, so this returns a warning about it.
+ * Warns if a restore has to apply a pending playbook edit.
+ * That happens when the backup has data for a component that is in the playbook, but was never installed on these hosts.
  */
 function warnIfRestoreNeedsEdit(
   { listRestorable }: Command,
@@ -103,9 +103,8 @@ function withStacksToRedeployAsIs(playbook: ValidPlaybook): ValidPlaybook {
 }
 
 /**
- * If a playbook edit replaces every cluster member, a plan for the last applied configuration may use none of the hosts that
- * `runbook apply` locks and `runbook status` queries.
- * Those commands would not notice the run, so make the plan lock their hosts too.
+ * Makes sure that the plan shares at least one host lock with `runbook apply`, so that the two cannot run at once.
+ * They would share no host if an edit has replaced every cluster member. `runbook status` would then miss the run too.
  */
 function withLockAgainstConcurrentApply(planned: Planned, asApplyPlansIt: Planned): Planned {
   const { playbook, hosts } = planned

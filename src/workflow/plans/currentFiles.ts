@@ -106,7 +106,7 @@ export async function readCurrentFiles(
     for (const { ref, name, exists, isPrivate, after, copy } of files) {
       const before = exists ? getText(ref) : null
       if (before === undefined) continue
-      // Look the file up by name: even if this step writes no secret, another step may write a secret to the same file.
+      // Check by file name whether the file has secrets, because a different step may write them.
       const withoutHostLines = secretFiles.get(name)
       const hidesOldLines = isPrivate || reader === 'anybody' || withoutHostLines !== undefined
       if (copy)

@@ -19,8 +19,8 @@ const SUCCESS: Exit = { code: 0, stdout: '', stderr: '' }
 const GOAL_NOT_MET: Exit = { code: 1, stdout: '', stderr: 'not yet, on simulated hosts' }
 
 /**
- * Simulates the shell commands that the user wrote in the playbook. A command that the simulator does not know is assumed to have
- * had its intended effect. An unknown command in a `waitFor` step is assumed to succeed.
+ * Simulates the shell commands that the user wrote in the playbook.
+ * Unknown commands are assumed to succeed and to have their intended effect.
  */
 export function simulateCustomCommands(
   plan: Pick<Plan, 'steps'>,
@@ -105,7 +105,7 @@ function runFirstMatchingSimulator(
   return undefined
 }
 
-/** Stands for a part of a command that is known only during the run, such as `startTime()`. */
+/** Placeholder for a value that is known only during the run, such as `startTime()`. */
 const RUNTIME_VALUE = 'runbook-runtime-value'
 
 function listCommandLines(step: Step): readonly (readonly string[])[] {

@@ -52,7 +52,7 @@ export function mapMovedSecrets(
   return moved
 }
 
-/** True if both references name the same SOPS variable. They then differ only because its value has changed. */
+/** True if two secret references name the same SOPS-encrypted variable, even if its value has changed. */
 function isSameEncryptedVariable(was: string, is: string): boolean {
   const getName = (reference: string) => SOPS_REFERENCE.exec(reference)?.[2]
   return getName(is) !== undefined && getName(is) === getName(was)
@@ -62,7 +62,7 @@ function listMembers({ topology: { roles } }: ValidPlaybook, role: string): read
   return (roles[role] ?? []).filter(host => role !== 'worker' || !roles['dtr']?.includes(host))
 }
 
-/** Summarizes in one sentence how two playbooks differ, followed by what an offline plan has to assume about the edit. */
+/** Summarizes in one sentence how two playbooks differ. Also lists the assumptions that an offline plan makes about the edit. */
 export function summarizeEdit(earlier: ValidPlaybook, playbook: ValidPlaybook): string | undefined {
   const namedHosts: HostName[] = []
   const ofMembers = Object.entries(MEMBER_NOUNS).flatMap(([role, noun]) => {

@@ -84,8 +84,8 @@ export async function planAfter(
 }
 
 /**
- * Finds the user's irreversible steps that are new since the earlier plan, and returns their "already done" checks. The
- * caller must not trust these checks on simulated hosts: with no real data there, a deletion would look already done.
+ * Returns the "already done" checks of the irreversible steps that the user has added since the earlier plan.
+ * Do not trust these checks on simulated hosts: with no real data there, a deletion would look already done.
  */
 function listChecksOfNewIrreversibleSteps(plan: Plan, earlier: Plan): readonly Check[] {
   const listGoals = ({ steps }: Plan): readonly Check[] =>

@@ -116,7 +116,7 @@ export interface PlanDetailFlags {
 
 interface RenderOptions extends PlanDetailFlags, Pick<TextOptions, 'folds'> {
   readonly savedFileName?: string
-  /** True if the command goes on to refuse a plan that has errors. */
+  /** True if the command reports the plan's errors afterwards, so that they need not be printed with the plan. */
   readonly refusesErrors?: boolean
 }
 
@@ -234,7 +234,9 @@ export function redirectResult(file: string | undefined, io: Io): Io {
   return { ...io, out: write, page: write, outStyle: plainStyle }
 }
 
-/** Writes a plan or snapshot for its owner alone. Refuses to overwrite a file that is not JSON, such as the playbook itself. */
+/**
+ * Writes a plan or snapshot to a file that only its owner can read. Refuses to overwrite a non-JSON file, such as the playbook.
+ */
 export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
   const firstCharacter = readFirstCharacter(resolve(io.cwd, file))
   if (firstCharacter !== '' && firstCharacter !== '{')

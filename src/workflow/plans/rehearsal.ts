@@ -38,7 +38,7 @@ import { joinFirstNames, mapValues } from '../../plan/collections.ts'
 
 /** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
 const SIMULATED_DATE_MS = Date.UTC(2026, 0, 1)
-/** The time after which a cluster has noticed that a machine is gone. */
+/** How long a simulated cluster needs to notice that a machine is gone. */
 const NOTICE_LOSS_MS = 120_000
 const MAX_PARALLEL_STEPS = 10
 
@@ -83,7 +83,7 @@ export async function createSimulatedHosts(
   if (mayStacksRelyOnHandMadeNodeLabels) simulation.shared['hasUnknownLabels'] = true
   const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
   const applied = await applyEarlierPlaybook(earlierPlaybook, plan, simulation)
-  // A registry in use has images, so a preview of their move must not be that of an empty registry.
+  // Add an image to the simulated registry, so that the preview of moving the images has something to move.
   if (playbook.topology.dtr?.moveImages) getSimulatedDtr(applied.simulation)?.repositories.push('admin/app')
   for (const { name, address } of Object.values(playbook.topology.hosts)) {
     const before = earlierPlaybook.topology.hosts[name]?.address ?? address
@@ -183,8 +183,8 @@ export async function rehearsePlan(
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))
   const missingIds = realIds.filter(id => !simulatedIds.includes(id))
-  // An offline plan assumes empty hosts, so it may contain steps that are already done on the simulated hosts.
-  // Tolerate those steps, and count them in `held`. Any other difference between the given and the simulated plan is an error.
+  // An offline plan assumes empty hosts, so tolerate its steps that are already done on the simulated hosts.
+  // Any other difference from the simulated plan is an error.
   const held = planned.level === 'offline' && extraIds.length === 0 ? missingIds.length : 0
   if (held === 0 && extraIds.length + missingIds.length > 0)
     throw new CommandError(

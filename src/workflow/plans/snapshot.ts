@@ -82,8 +82,8 @@ export function compilePlanFromSnapshot(
   snapshot: Snapshot,
 ): Observation {
   const facts = new Map(Object.entries(snapshot.facts))
-  // Some facts change by themselves ("volatile"). Use them for compiling, so that the steps match those of a live plan.
-  // Do not use them for errors and warnings, since the saved values may be long outdated.
+  // Compile with the saved values of fast-changing ("volatile") facts, so that the steps match those of a live plan.
+  // Do not use these values for errors and warnings, since they may be long outdated.
   const volatileFacts = Object.entries(snapshot.seen.volatile ?? {})
   const plan = compilePlan(topology, playbook, products, new Map([...volatileFacts, ...facts]))
   const refs = listRequiredFacts(topology, products, plan)

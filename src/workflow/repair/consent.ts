@@ -22,14 +22,14 @@ import type { StartedRun } from '../runs/runFolder.ts'
 import type { Stage } from './stages.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 
-/** What the operator has agreed to, by flags or by answers. */
+/** What the user has agreed to, through flags or prompts. */
 export interface Consent {
   /** True if `--yes` was given. */
   readonly isUnattended: boolean
   hasAgreedToRepair: boolean
   /**
-   * Set once the user has confirmed that dead machines are replaced by new machines.
-   * Later stages of the repair then need no confirmation, unless they declare more hosts lost or restore another backup.
+   * Set once the user has confirmed the replacement of dead machines.
+   * Later stages of the repair then prompt again only for a further loss of hosts or data.
    */
   hasAgreedToSuccessors?: true
   readonly givenUp: HostName[]
@@ -47,8 +47,8 @@ export function needsConsentToLoss({ repair, givesUp = [] }: Stage, consent: Con
 }
 
 /**
- * When a repair takes over from an unfinished run, the user need not confirm the same losses twice.
- * This copies into `consent` the hosts that the run declared lost, and the backup that it was restoring in full.
+ * Copies what the user agreed to in an unfinished run into `consent`, so that the repair does not ask again.
+ * This covers the hosts that were declared lost, and the backup of a full restore.
  */
 export function adoptConsentOf({ origin: { by, fetched }, plan }: StartedRun, consent: Consent): void {
   // A run that was fetched from a host could be forged, so its consent is not trusted.
@@ -66,9 +66,9 @@ interface Stakes {
 }
 
 /**
- * Prompts for the consent that a stage needs, and adds the answer to `consent`.
- * @param foreseen the known stages. Without a terminal, the error lists their losses too, so that one rerun is enough.
- * @param report the stage's plan, which has been shown. A stage that closes a run has none.
+ * Asks the user to confirm a repair stage, and adds the answer to `consent`.
+ * @param foreseen all expected stages. If no prompt is possible, the error lists everything that they need confirmed.
+ * @param report the stage's plan, already shown to the user. Undefined for a stage that ends an unfinished run.
  */
 export async function requireConsent(
   stage: Stage,
@@ -134,8 +134,8 @@ export async function requireConsent(
 }
 
 /**
- * If the plan had to guess which host's data to keep, the operator must type that host's name.
- * Otherwise throws, with the command to keep each candidate.
+ * Makes the user type the name of the host whose data is kept, if the plan had to guess that host.
+ * Throws on any other answer. The error shows the command for keeping a different host.
  */
 export async function requireNamedSurvivor(
   { findings }: PlanReport,

@@ -1,6 +1,6 @@
 /**
- * Two stages of `runbook repair`: declaring replaced machines lost, and stopping lost machines that have come back.
- * Neither stage has a plan, because all they change on the playbook's hosts is the cluster description stored there.
+ * The stages of `runbook repair` that deal with old machines: declaring them lost, and stopping them if they come back.
+ * These stages need no plan. On the playbook's hosts, they only update the stored cluster description.
  */
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'

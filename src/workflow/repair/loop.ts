@@ -62,7 +62,7 @@ interface RepairProgress {
   reminder?: string | undefined
 }
 
-/** Diagnoses the cluster, runs the most urgent stage, and looks again, until none is left. */
+/** Repairs a cluster in a loop: diagnoses it, runs the most urgent fix, and repeats until nothing is left to fix. */
 export async function repairCluster(typed: RepairArgs, commands: StageCommands, io: Io): Promise<number> {
   const backupNames = [...new Set(typed.restore?.split(',').filter(Boolean))]
   const memory = new AnswerMemory(() => monotonicMs(io.clock))
@@ -113,8 +113,8 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
       },
     )
     if (args.dryRun) return concludeDryRun(stage, status.report, args, io)
-    // The user declined the replacement. Stop, or a later stage would install the new host anyway.
-    // With `--yes`, continue with the stages that lose nothing.
+    // Stop if the user declined to replace a machine, since a later stage would install the new host anyway.
+    // With `--yes`, nobody was asked, so continue with the harmless stages.
     if (code === undefined && stage.repair.verb === 'replace' && !args.yes)
       return reportOutcome(status, progress, args, io)
     if (code === undefined) continue
@@ -131,8 +131,8 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
       if (consent.backupNames.length === 1) args = { ...args, namedBackup: consent.backupNames[0] }
       written = await loadValidPlaybook(args, io)
     }
-    // An interrupted run may have left a healthy member out of service, for example drained, and the repair should fix that.
-    // An interrupted `runbook apply` is an exception, because the next `runbook apply` will do its remaining steps.
+    // Look for members that an interrupted run has left out of service, for example drained.
+    // Skip this for an interrupted `runbook apply`, because the next apply will finish its work.
     const mayHaveLeftovers = hasJustClosed && closed.origin.by !== undefined
     status = await pollStatusUntil(isSettled, SETTLE_MS, written, { memory, mayHaveLeftovers }, io)
     // The interrupted run may already have removed lost hosts from the cluster. Do not ask the user about those hosts again.
@@ -145,17 +145,14 @@ export async function repairCluster(typed: RepairArgs, commands: StageCommands, 
   }
 }
 
-/**
- * True if the repair needs a backup. Either the next stage restores a backup, or data is missing and no stage can restore it (for
- * example because the backup store in `backup.to` is damaged or unreadable).
- */
+/** True if the repair depends on a backup, even if no usable backup was found. */
 function needsBackup(stage: Stage | undefined, { diagnosis: { data } }: RepairSituation): boolean {
   return stage ? 'set' in stage.repair : data.is !== 'intact' && !('mayBeInRepository' in data)
 }
 
 /**
- * Adds the backups in the restic repository to the known backups. `runbook status` does not install restic, so it may have
- * recommended a backup without seeing the backups that were made from other machines.
+ * Fetches missing backups from the restic repository before a restore.
+ * The diagnosis does not install restic, so it may have overlooked backups that were made from other machines.
  */
 function listAllStores(
   written: ValidPlaybook,
@@ -173,8 +170,9 @@ function listAllStores(
 }
 
 /**
- * Chooses the most urgent repair stage. Skips stages that have failed, or that were already tried while the cluster was in the
- * same state. Once the user has refused to lose a host or data, also skips all stages that would ask that again.
+ * Chooses the most urgent repair stage that is still worth trying.
+ * A stage is not repeated after a failure, or while the cluster's state is unchanged.
+ * After the user has refused to lose a host or data, no stage asks again.
  */
 function chooseNextRepairStage(
   assessment: ClusterAssessment,
@@ -204,8 +202,8 @@ function reportOutcome(
   const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listRepairStages(assessment).length > 0
   const isDone = isRepaired(assessment, consent.givenUp) && !hasWorkLeftAfterFailure
   if (args.output === 'json') io.out(renderStatusJson(report))
-  // A loss of hosts or data was not confirmed. With `--yes` nobody was asked, so throw the error, which names the flags that
-  // confirm the loss. A user who answered no at the prompt gets the cluster's status instead.
+  // With `--yes`, the user saw no prompt about losing hosts or data. Throw the error, which names the flags for confirming it.
+  // A user who said no at the prompt just gets the cluster's status.
   if (declinedLossError && !isDone && args.yes) throw declinedLossError
   const commands = {
     status: formatCommand({ verb: 'status', file: args.file }),

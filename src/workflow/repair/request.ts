@@ -25,7 +25,7 @@ export interface RepairArgs extends RunArgs {
 /** The cluster's state as `runbook status` sees it, together with the configuration that the repair should bring back. */
 export interface RepairSituation {
   readonly assessment: ClusterAssessment
-  /** The assessment, prepared for display. No decision depends on it. */
+  /** The cluster's status, formatted for the user. The repair's logic does not read it. */
   readonly report: StatusReport
   readonly playbook: ValidPlaybook
   readonly diagnosis: Diagnosis

@@ -21,7 +21,7 @@ import { requireNamedSurvivor } from './consent.ts'
 export interface RecipeArgs extends RunArgs, ApprovalArgs {
   /** Comma-separated hosts and sites that the recovery must do without. */
   readonly without?: string
-  /** The hosts in `without` that were only skipped with `--without`, not declared lost. They must stay members. */
+  /** The hosts in `without` that are just skipped, and must remain cluster members. */
   readonly onlySkips?: string | undefined
   /** The host whose DTR replica is kept. */
   readonly survivor?: string | undefined
@@ -116,8 +116,8 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
 }
 
 /**
- * Returns the playbook to recover with. Some recoveries need a swarm manager, and all managers in the playbook may be lost.
- * In that case this falls back to the last applied playbook, which may list working managers that were since edited out.
+ * Returns a playbook that has the swarm manager that a recovery needs.
+ * If all managers in the current playbook are lost, the last applied playbook may still list a working manager.
  */
 async function requirePlaybookWithManager(
   recipe: Recipe,

@@ -19,15 +19,15 @@ export function listRepairStages(assessment: ClusterAssessment): readonly Stage[
 }
 
 /**
- * Lists the stages to show the user before the repair begins. After the first stage, recovery procedures that declare no host
- * lost are omitted, because they usually have nothing left to do when their turn comes.
+ * Lists the stages to show the user before the repair begins.
+ * Later recovery procedures usually turn out to be unnecessary, so they are listed only if they declare a host lost.
  */
 export function listForeseenStages(assessment: ClusterAssessment): readonly Stage[] {
   const isCostly = ({ repair, givesUp }: Stage): boolean => repair.verb !== 'recover' || givesUp !== undefined
   return listRepairStages(assessment).filter((stage, i) => i === 0 || isCostly(stage))
 }
 
-/** Returns a key made of a repair stage and the cluster's state. If the same key comes up twice, the stage had no effect. */
+/** Returns a key for detecting loops. It repeats if the same repair stage comes up while the cluster's state is unchanged. */
 export function identifyAttempt(
   { repair }: Stage,
   { verdict, health, drift, run }: ClusterAssessment,
@@ -38,15 +38,13 @@ export function identifyAttempt(
 
 /**
  * Returns the key under which a failed stage is remembered, so that it is not retried.
- * The key of a restore includes the state of the data, so a restore that has brought back some data can be retried.
+ * A restore gets a new key whenever it has brought back some data, which allows a retry.
  */
 export function identifyFailedStage({ repair }: Stage, { data }: ClusterAssessment): string {
   return JSON.stringify([repair, repair.verb === 'restore' && data.map(({ state }) => state)])
 }
 
-/**
- * True if the cluster needs no more repair. An overdue backup is tolerated, and so are unreachable hosts that were declared lost.
- */
+/** True if the cluster needs no more repair. An overdue backup does not count, nor does a host that was declared lost. */
 export function isRepaired(assessment: ClusterAssessment, givenUpHosts: readonly HostName[]): boolean {
   const { verdict, unreachable, advice, run: unfinishedRun } = assessment
   if (unfinishedRun || (verdict !== 'ok' && verdict !== 'at risk')) return false
@@ -57,8 +55,8 @@ export function isRepaired(assessment: ClusterAssessment, givenUpHosts: readonly
 }
 
 /**
- * Returns false if the cluster is unhealthy but no command would help.
- * The caller then waits and checks again, because the members may just be electing a leader or starting their tasks.
+ * False if it is worth waiting for the cluster to heal by itself, for example while it elects a leader or starts tasks.
+ * We assume so when the cluster is unhealthy and no command would help.
  */
 export function isSettled(assessment: ClusterAssessment): boolean {
   const { verdict, unreachable, advice, services } = assessment

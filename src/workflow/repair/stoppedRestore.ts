@@ -13,9 +13,9 @@ interface RunsOfPlaybook {
 }
 
 /**
- * Call this before a repair, and call the returned function afterwards.
- * That function looks for an interrupted restore, either just before or during the repair.
- * It then verifies the restored data, and lifts the protection that kept the backup from being pruned.
+ * Completes the final checks of a restore that was interrupted just before or during a repair.
+ * Call this before the repair, and call the returned function afterwards.
+ * That function verifies the restored data, and allows the backup to be pruned again.
  */
 export function watchForStoppedRestore(args: RunsOfPlaybook, io: Io): () => Promise<void> {
   const runsDir = resolve(io.cwd, args.runsDir)

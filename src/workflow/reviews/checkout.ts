@@ -8,13 +8,13 @@ import {
   tryGitCommand,
 } from '../approvals/git.ts'
 
-/** The job's own commits need an author, and must start none of the repository's hooks. */
+/** Git options for the CI job's own commits: set an author, and disable the repository's hooks. */
 const AS_JOB = ['user.name=runbook', 'user.email=runbook@localhost', 'core.hooksPath=/dev/null'].flatMap(
   setting => ['-c', setting],
 )
 
 export interface TargetBranch {
-  /** Its name at the forge, such as 'main'. */
+  /** The branch's name on the code hosting service, such as 'main'. */
   readonly name: string
   readonly tip: string
 }
@@ -37,7 +37,7 @@ export function fetchTargetBranch(folder: string, branch: string): TargetBranch 
   )
 }
 
-/** Calls `use`, and then checks out again what was checked out before. */
+/** Calls `use`, and afterwards restores the git branch or commit that was checked out. */
 export async function keepingCheckout<Result>(folder: string, use: () => Promise<Result>): Promise<Result> {
   const branch = tryGitCommand(folder, ['symbolic-ref', '--quiet', '--short', 'HEAD'])?.trim()
   const commit = resolveCommit(folder, 'HEAD') ?? ''
@@ -53,7 +53,7 @@ export function checkOut(folder: string, commit: string): void {
   requireGitOutput(folder, [...AS_JOB, 'checkout', '--quiet', '--detach', commit])
 }
 
-/** Gives the checkout the files that the branch will have after the merge. No branch is changed. */
+/** Checks out the result of merging the pull request into its target branch. No branch is modified. */
 export function checkOutMergeResult(folder: string, { name, tip }: TargetBranch): void {
   const head = resolveCommit(folder, 'HEAD') ?? ''
   if (isAncestor(folder, tip, head)) return

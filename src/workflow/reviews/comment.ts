@@ -46,9 +46,9 @@ export function adaptMarkdownToForge(forge: Forge, text: string): string {
 }
 
 /**
- * Renders a plan as the pull request comment that reviewers approve. The text must be reproducible (no timings or
- * warnings), because `runbook apply` renders it again to check that the reviewers saw the same plan.
- * @param fullCommit if undefined, the comment names no commit, and so stays as it is after a push that keeps the plan
+ * Renders a plan as the pull request comment that reviewers approve.
+ * The text must be reproducible (no timings or warnings). `runbook apply` renders it again to verify what the reviewers saw.
+ * @param fullCommit the commit to name in the comment. Without it, a push changes the comment only if the plan changes.
  */
 export function renderApprovableComment(forge: Forge, saved: SavedPlan, fullCommit?: string): string {
   // Serialize and re-read the plan, so that its key order, and thus the rendered text, is always the same.
@@ -88,7 +88,7 @@ export function isCommentOfPlan(forge: Forge, body: string, saved: SavedPlan, co
   return normalize(renderApprovableComment(forge, saved, commit)) === normalize(body)
 }
 
-/** Renders the warnings as a comment of their own, because they can change while the plan does not. */
+/** Renders a plan's warnings as a separate pull request comment, because they can change while the plan stays the same. */
 export function renderWarningsComment(forge: Forge, saved: SavedPlan, commit: string): string {
   const subject = `The plan of ${escapeMarkdown(nameSubjectOfPlan(saved))} at commit ${commit.slice(0, 12)}`
   const text = hasWarnings(saved)
@@ -110,7 +110,7 @@ export function renderPlanWarnings({ findings }: SavedPlan): string {
   return `\n\nWarnings at the time of planning (${warnings.length}):\n\n${lines.join('\n')}`
 }
 
-/** Renders a plan that cannot be approved, such as one that a rule refuses. */
+/** Renders a pull request comment for a plan that cannot be approved, for example because it breaks a safety rule. */
 export function renderPlainComment(forge: Forge, saved: SavedPlan, options: MarkdownOptions): string {
   const marker = formatHiddenCommentMarker(forge, saved)
   const budget = forge.commentBudget - marker.length - 1

@@ -5,7 +5,7 @@ import type { ReviewingForge } from '../../adapters/forges/forge.ts'
 import { resolveCommit } from '../approvals/git.ts'
 import { getGithubApiUrl } from '../../adapters/forges/github.ts'
 
-/** Flags that name the forge in a CI service that is not the forge's own, such as Jenkins. */
+/** Flags that identify the code hosting service. A separate CI service, such as Jenkins, needs them. */
 export interface ForgeFlags {
   readonly forge?: ReviewingForge | 'forgejo'
   /** The URL of the repository's web page. */
@@ -99,8 +99,8 @@ const forges: { readonly [name in Required<ForgeFlags>['forge']]: ForgeDescripti
 const CI_VARIABLE = /^(GITHUB|GITEA|FORGEJO|GITLAB|CI|BITBUCKET|SYSTEM|BUILD|TF)_/
 
 /**
- * Returns an environment that looks like a job of the named forge's own CI service. The variables of the service that
- * really runs the job are left out, so that its token is never sent to another server.
+ * Fakes the environment variables of a GitHub, GitLab or similar CI job from flags such as `--forge` and `--repo`.
+ * The real CI service's variables are left out, so that its token is never sent to another server.
  */
 export function applyForgeFlags({ forge: name, repo, pr, commit }: ForgeFlags, io: Io): Io {
   if ([name, repo, pr, commit].every(flag => flag === undefined)) return io
@@ -113,7 +113,7 @@ export function applyForgeFlags({ forge: name, repo, pr, commit }: ForgeFlags, i
   const forge = forges[name]
   const { origin, pathname } = new URL(/^https?:/.test(repo) && URL.canParse(repo) ? repo : 'about:blank')
   const [, ...parts] = forge.url.exec(origin + pathname.replace(/(\.git)?\/*$/, '')) ?? []
-  // The URL is not repeated, since it may contain a password.
+  // Do not quote the URL in the error, since it may contain a password.
   if (parts.length === 0)
     throw new CommandError(
       'usage',

@@ -1,4 +1,4 @@
-// What `ci apply` tells the merged pull request. It names steps and hosts, and never quotes a command's output.
+// The comment that `runbook ci apply` posts on the merged pull request. It never quotes a command's output.
 import { randomUUID } from 'node:crypto'
 import type { Failure } from '../../run/event.ts'
 import {
@@ -23,11 +23,11 @@ import { MissingSecret } from '../../adapters/secrets/secrets.ts'
 export interface JobEnding {
   /** The exit code of the run, or the error that has ended the job. */
   readonly result: number | CommandError
-  /** The run that this job has begun or continued. */
+  /** The run that this CI job has started or resumed. */
   readonly run: StoredRun | undefined
   readonly isContinued: boolean
   readonly seconds: number
-  /** The first line of `status`. Undefined for a playbook without a cluster, or if it could not be read. */
+  /** The first line of `runbook status`. Undefined if the playbook has no cluster, or if the status could not be read. */
   readonly verdict: string | undefined
 }
 
@@ -126,7 +126,7 @@ function describeRun(
   }
 }
 
-/** Returns the comment's text, and the next step for the job's log. */
+/** Describes how a CI job has ended, for a pull request comment. `next` is advice to print in the job's log. */
 export function describeJobEnding(
   ending: JobEnding,
   file: string,
@@ -156,7 +156,9 @@ interface Merge {
 const markAsApplied = ({ forge, file, commit }: Merge): string =>
   `${formatMarkerPrefix(forge, 'outcome', file)}applied=${commit}`
 
-/** A job that is rerun after a success must neither repeat commands nor report a refusal. */
+/**
+ * True if a comment says that this merge was already applied. A rerun of the CI job must then neither repeat commands nor fail.
+ */
 export async function wasReportedAsApplied(merge: Merge): Promise<boolean> {
   return (await merge.forge.find(markAsApplied(merge), merge.pullNumber)) !== undefined
 }

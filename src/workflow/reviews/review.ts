@@ -57,7 +57,7 @@ export interface OpenPullRequest {
   readonly forge: Forge
   readonly pull: PullRequest
   readonly target: TargetBranch
-  /** True for a merge queue's commit. Its plan is checked, but does not replace the plan that the reviewers have seen. */
+  /** True for a commit in a merge queue. Its plan is checked, but the plan comment that the reviewers saw is left unchanged. */
   readonly isQueued?: boolean
 }
 
@@ -123,7 +123,8 @@ function refuse(reason: string, error: CommandError, next: string): ReviewVerdic
 }
 
 /**
- * Withdraws the plan of an earlier push if the playbook is now invalid. After any other error, that plan and its reviews stay.
+ * Handles a pull request whose plan could not be made.
+ * If the playbook is invalid, the plan from an earlier push is withdrawn. After any other error, it stays valid.
  */
 async function withdrawPlan(
   { file }: PipelineArgs,
@@ -167,7 +168,7 @@ interface ValidPlan {
   readonly mergedRules: ApprovalRules | undefined
 }
 
-/** Predicts whether `runbook ci apply` would run this valid plan, by checking the approval rules, host locks and approvals. */
+/** Predicts whether `runbook ci apply` would run this plan. Missing approvals or a locked host would prevent that. */
 async function judgePlan(
   { file, approvalsFrom: branch, out }: PipelineArgs,
   { pull, target }: OpenPullRequest,
@@ -214,7 +215,7 @@ async function judgePlan(
   }
 }
 
-/** Lists the plan's steps that the target branch needs even without this pull request. Empty if that branch cannot be planned. */
+/** Lists the steps that were already pending before this pull request. Empty if the target branch cannot be planned. */
 async function listStepsDueOnTarget(
   { file, prune, runsDir }: PipelineArgs,
   { tip }: TargetBranch,

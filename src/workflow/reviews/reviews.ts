@@ -43,7 +43,7 @@ interface ReviewedChange {
   /** Other versions of approvals.yml, from the pull request's base commit onwards, keyed by commit hash. */
   readonly earlierRules: ReadonlyMap<string, ApprovalRules>
   readonly comment: ExistingComment | undefined
-  /** The target branch's last commit. Undefined if the checkout lacks it. */
+  /** The latest commit of the target branch. Undefined if the checkout does not have that commit. */
   readonly tip: string | undefined
   /** The reason why all reviews are ignored, if any: the comment shows another plan, or the branch has newer playbook changes. */
   readonly problem: string | undefined
@@ -57,8 +57,8 @@ export interface OpenChange {
 }
 
 /**
- * Checks that a plan is approved, by signatures or by reviews of the pull request that the checked-out commit belongs to.
- * @returns the people who have approved it in a pull request's job
+ * Checks that a plan has enough approvals. Both signatures and reviews of the current commit's pull request count.
+ * @returns the people who have approved the plan in a pull request's job
  * @throws CommandError 'unanswered' with the reason for each review that does not count
  */
 export async function requireReviewsOrSignatures(
@@ -71,8 +71,7 @@ export async function requireReviewsOrSignatures(
   if (listPendingSteps(getPlanReport(saved)).length === 0) return []
   const change = await readReviewedChange(required, playbook, saved, io, open?.pull).catch(
     (error: unknown) => {
-      // Ignore a rejected API request if the approval rules name no account on the code hosting service. Such a team
-      // approves plans with SSH signatures, so it does not need the pull request's reviews.
+      // A team that approves only with SSH signatures needs no pull request reviews, so ignore a rejected request for them.
       if (
         !(error instanceof CommandError) ||
         error.exit !== 'unreachable' ||
@@ -195,8 +194,8 @@ async function readReviewedChange(
 }
 
 /**
- * Asks the forge for the branch's last commit, because actions/checkout moves the checkout's branch back to the commit of
- * a job that runs again. Returns '' if the forge refuses.
+ * Asks the code hosting service for the branch's latest commit. Returns '' if the request is refused.
+ * The local branch cannot tell, because actions/checkout resets it to the old commit when a job is rerun.
  */
 async function askBranchTip(forge: Forge, branch: string, io: Io): Promise<string> {
   try {
@@ -211,8 +210,8 @@ async function askBranchTip(forge: Forge, branch: string, io: Io): Promise<strin
 }
 
 /**
- * Returns a reason to ignore the reviews if later commits on the branch have changed the playbook's files.
- * Without this check, rerunning an old CI job could reapply a change that has since been reverted.
+ * Detects that the playbook has changed on the branch since this CI job's commit, and returns a message if so.
+ * Without this check, rerunning an old job could reapply a change that has since been reverted.
  */
 async function explainWhyJobIsOutdated(
   branch: string,
@@ -253,7 +252,7 @@ function readEarlierRules(
   const listRuleChanges = ['rev-list', '--first-parent', '--reverse', `${base}..${tip}`, '--', RULES_FILE]
   const laterCommits = requireGitOutput(folder, listRuleChanges)
   const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])]
-  // If the local branch is up to date, the last of these commits has the current rules, which the caller has already read.
+  // Skip the newest commit if the local branch is at that commit, since the caller has already read its rules.
   if (resolveCommit(folder, branch) === resolveCommit(folder, tip)) commits.pop()
   return new Map(
     commits.map(version => {
@@ -327,8 +326,8 @@ function findReasonToIgnoreReview(
   const planCommentEditedMs = comment?.editedMs ?? NaN
   if (Number.isNaN(reviewedMs) || Number.isNaN(planCommentEditedMs))
     return 'the hosting service does not report the time of the review or of the comment'
-  // A plan comment that names no commit is edited only when the plan changes.
-  // For such a comment it is enough that the review is newer than the last edit, whichever commit the review was given for.
+  // A review must be for the latest commit only if the plan comment names a commit.
+  // For other comments, it is enough that the review is newer than the comment's last edit.
   const isBoundToCommit = readApprovalLine(comment?.body ?? '')?.commit !== undefined
   if (isBoundToCommit && !isSameCommit(commit, pull.head))
     return `it was given for commit ${commit.slice(0, 12) || 'unknown'}, but the last push was ${pull.head.slice(0, 12)}`

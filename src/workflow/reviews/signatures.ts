@@ -6,7 +6,7 @@ import { approvalsPath } from '../approvals/approvals.ts'
 import { savePlanOrSnapshot } from '../plans/planFile.ts'
 import { ignoreOwnFolder } from '../../adapters/terminal/gitignore.ts'
 
-/** Saves a pipeline's plan, so that it can be signed, and beside it the signatures that the job was given. */
+/** Saves a CI job's plan to a file, for signing. Signatures from `RUNBOOK_SIGNATURES` are saved next to the plan. */
 export function savePlanWithSignatures(file: string, saved: SavedPlan, io: Io): void {
   const path = resolve(io.cwd, file)
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })

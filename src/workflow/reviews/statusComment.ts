@@ -1,5 +1,4 @@
-// The comments that say whether a plan will be applied, and whether it was.
-// They are separate from the plan's comment, because editing that one invalidates the reviews.
+// Pull request comments that report a plan's status. The plan has its own comment, since editing it invalidates the reviews.
 import type { Forge } from '../../adapters/forges/forge.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { escapeMarkdown, renderCodeBlock, renderInlineCode } from '../../views/markdownText.ts'
@@ -10,7 +9,7 @@ import { MissingSecret } from '../../adapters/secrets/secrets.ts'
 import { wrapText } from '../../views/layout.ts'
 
 const MAX_REASON_CHARACTERS = 4000
-/** A forge does not wrap the lines of a code block. */
+/** We wrap long lines ourselves, because code hosting services do not wrap code blocks. */
 const REASON_COLUMNS = 80
 
 export interface Statement {
@@ -43,7 +42,10 @@ export function publishStatus(
   return keepCommentCurrent(forge, { marker, body, isWorthPosting }, pullNumber)
 }
 
-/** The errors of a connection or a secret may quote what a program has printed, so their details are left to the job's log. */
+/**
+ * Formats an error for a pull request comment.
+ * Connection and secret errors are shortened, since they may quote a program's output.
+ */
 export function renderReason(error: CommandError): string {
   const { exit, message } = error
   const [firstLine = ''] = message.split('\n')

@@ -22,20 +22,23 @@ import { loadRun, type RunOrigin, type StoredRun, storeFetchedRun } from '../run
 
 const POLL_MS = 2000
 
-/** A run as a host keeps it. Root on that host could have forged all of it. */
+/** The copy of a run that is stored on a host. It is untrusted, because root on that host could have forged it. */
 export interface RunCopy extends Pick<StoredRun, 'plan' | 'origin'> {
   readonly id: string
   readonly journal: Uint8Array
 }
 
 export interface RunsOnHosts {
-  /** A lock or a freeze that would keep an `apply` from starting. */
+  /** A host lock or change freeze that would block `runbook apply`. */
   readonly lock: HostLease | undefined
   /** The last `apply`, if it has not finished. */
   readonly unfinished: RunCopy | undefined
 }
 
-/** @param waitSeconds how long to wait for a run in progress, since a plan made during that run would be outdated at once */
+/**
+ * Reads from the hosts whether they are locked, and whether the last `runbook apply` is unfinished.
+ * @param waitSeconds how long to wait for a run in progress, which would make a new plan outdated at once
+ */
 export async function readRunsOnHosts(
   playbook: ValidPlaybook,
   waitSeconds: number,
@@ -104,8 +107,7 @@ export function derivePlanOfRun(playbook: ValidPlaybook, { id, plan: copied, ori
 }
 
 /**
- * Saves the run locally, so that it can be resumed.
- * Uses the recompiled plan together with the journal from the host, which says which steps have finished.
+ * Saves a run from another CI job locally, so that it can be resumed. The plan is recompiled, but the journal comes from a host.
  */
 export function storeDerivedRun(
   runsDir: string,

@@ -10,11 +10,11 @@ const locateNote = ({ folder }: Folder): string => join(folder, 'given-up')
 
 export const isAbandoned = (at: Folder): boolean => existsSync(locateNote(at))
 
-/** The marker file is empty if the user abandoned the run, as it always was in earlier versions. */
+/** True if the user abandoned the run. An empty marker file means that, also when an earlier version of runbook wrote it. */
 export const isAbandonedByUser = (at: Folder): boolean =>
   statSync(locateNote(at), { throwIfNoEntry: false })?.size === 0
 
-/** Records who has abandoned a run. 'nobody' removes the mark. */
+/** Records who has abandoned a run. Pass 'nobody' to mark the run as no longer abandoned. */
 export function markAbandoned(at: Folder, by: 'user' | 'repair' | 'nobody'): void {
   try {
     if (by === 'nobody') rmSync(locateNote(at), { force: true })

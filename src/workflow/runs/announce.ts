@@ -17,7 +17,7 @@ type Playbook = Parameters<NoticeDraft['notePlaybook']>[0]
 
 export interface CommandEnding {
   readonly command: string
-  /** Undefined if the command has not loaded a playbook, which `resume` does not need. */
+  /** Undefined if the command runs without a playbook, as `runbook resume` can. */
   readonly playbook: Playbook | undefined
   readonly results: readonly Parameters<NoticeDraft['noteResult']>[0][]
   readonly code: number
@@ -26,14 +26,14 @@ export interface CommandEnding {
   readonly nextCommands: readonly string[]
 }
 
-/** Short, because the operator waits while the notice is sent. A failed notice is not retried. */
+/** The timeout is short, because the user waits while the notification is sent. A failed notification is not retried. */
 const TIMEOUT_MS = 15_000
 /** Chat services cut off or reject long messages. */
 const MAX_SUMMARY_LINES = 60
 const MAX_LINE_LENGTH = 300
 const ALLOWED_COMMANDS_VARIABLE = 'RUNBOOK_NOTICE_COMMANDS'
 
-/** Sends the notice of a command to each target. Never throws: a target that fails causes a warning. */
+/** Notifies each configured target that a command has ended. Never throws: a failed delivery is just a warning. */
 export async function announceEnding(ending: CommandEnding, io: Io): Promise<void> {
   const warn = (error: unknown): void => {
     const reason = maskKnownSecrets(error instanceof Error ? error.message : String(error))
@@ -46,7 +46,7 @@ export async function announceEnding(ending: CommandEnding, io: Io): Promise<voi
     const notice = buildNotice(ending, playbook, nameOperator(io.env))
     if (on && !on.some(event => event === notice.event)) return
     refusePullRequestTargetJob(io.env)
-    // Each target is opened by itself, so that one missing secret does not silence the others.
+    // Send to each target separately, so that one target's missing secret does not block the others.
     const targets: readonly (TargetSettings | undefined)[] = [
       mail && { mail: { ...mail, ...(mailServer && { server: mailServer.secret }) } },
       webhook && { webhook: webhook.secret },
@@ -58,7 +58,7 @@ export async function announceEnding(ending: CommandEnding, io: Io): Promise<voi
   }
 }
 
-/** The targets come from the playbook, never from a run's files, which may have been fetched from an untrusted host. */
+/** Loads a run's playbook, to read its notification targets. The run's own files may come from an untrusted host. */
 function findPlaybookOfRun(folder: string | undefined): Playbook | undefined {
   const origin = folder === undefined ? undefined : readOriginIfIntact(dirname(folder), basename(folder))
   if (origin?.playbook === undefined) return undefined

@@ -25,8 +25,8 @@ function readOpenQuestions(run: StoredRun): Map<string, string> {
 }
 
 /**
- * Returns the id of the run that `runbook resume --answer` applies to by default: the newest run.
- * Throws if a run of another playbook is also waiting for an answer, since the user may mean that run.
+ * Returns the default run for `runbook resume --answer`, which is the newest run.
+ * Throws if that is ambiguous, because a run of another playbook is also waiting for an answer.
  */
 export function findRunToAnswer(runsDir: string): string | undefined {
   return findDefaultRunId(runsDir, id => readOpenQuestions(loadRun(runsDir, id)).size > 0)
@@ -44,7 +44,7 @@ export function answerOpenQuestions(runtime: Runtime, run: StoredRun, flags: Ans
       `run ${run.at.id} has no open question to answer`,
       `runbook resume ${formatRunArgument(run.at, io.cwd)}`,
     )
-  // An answer that does not fit is refused before the run goes on.
+  // Validate the answer before the run continues.
   for (const step of run.plan.steps)
     if (open.has(step.id)) parseAnswerFlags(flags, findQuestion(step)?.answer ?? null)
   return {

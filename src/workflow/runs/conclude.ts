@@ -71,12 +71,12 @@ function mayLoseImages({ by: command }: RunOrigin): boolean {
 }
 
 /**
- * Returns the next command to suggest in the summary of a successful run.
- * Returns '' if the result still has to be verified, because `concludeRun` then prints the suggestion afterwards.
+ * Returns the command to suggest in the summary of a successful run.
+ * Returns '' if the result is not verified yet. `concludeRun` then prints the suggestion later.
  */
 export function suggestCommandInSummary({ at, origin, plan }: StartedRun, cwd: string): string {
   if (origin.by === undefined && plan.steps.some(isUndo)) return suggestCommandAfterRollback(origin)
-  // A playbook that is marked as a one-off procedure leaves no state for `runbook status` to check, so suggest the report.
+  // After a one-off procedure, `runbook status` has nothing to check, so suggest `runbook report`.
   if (origin.by === undefined && plan.procedure) return `runbook report ${formatRunArgument(at, cwd)}`
   return origin.by?.verb === 'backup' || origin.by?.verb === 'fetch' || mayLoseImages(origin)
     ? ''
@@ -137,7 +137,7 @@ export async function concludeRun(
   }
   const { noteIncompleteVolumes } = await import('../backups/incompleteRestore.ts')
   const run = { plan, events: readRunJournal(at).events }
-  // Skip this check when restoring a copy of another cluster, because `concludeCopy` checks that case below.
+  // Look for volumes that were restored incompletely. For a restore into a second cluster, `concludeCopy` does that below.
   const noted = playbook && !isCopy ? await noteIncompleteVolumes(playbook, run, io) : undefined
   // Within `runbook repair`, incomplete volumes are not an error. The repair continues, and reports them when it ends.
   const incompleteness = nesting.isStage ? undefined : noted
@@ -159,8 +159,7 @@ export async function concludeRun(
   const hasRestoredData = kindsOfRestore.some(
     kind => getEffects({ kind }).restores ?? kind === 'restore.images',
   )
-  // Recording that the old cluster was replaced is slow, because it waits to confirm that the old machines are unreachable.
-  // Start it without awaiting it, and test-pull the image tags in the meantime.
+  // Save in the background that the old cluster was replaced. This is slow, since it waits for the old machines to time out.
   const takeover =
     playbook && start && by?.verb === 'restore' && hasRestoredData
       ? rememberTakeover(playbook, by.set, start.at, io, memory)
@@ -185,9 +184,7 @@ export async function concludeRun(
   if (!nesting.isStage) io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
 }
 
-/**
- * Records the damaged snapshots that made a run fail. The run's result stays the same, even if the store cannot be opened here.
- */
+/** Flags the damaged restic snapshots that made a run fail. Just warns if the backup store cannot be opened. */
 export async function concludeFailedRun(
   { at, origin, plan }: StartedRun,
   { nesting, backupFolder }: ConclusionArgs,

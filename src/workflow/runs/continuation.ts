@@ -70,7 +70,7 @@ export async function prepareContinuation(
 }
 
 /**
- * Lists the finished steps that `--start-at` does not repeat: on each host, those before the first step that runs again.
+ * Lists the finished steps that come before the `--start-at` step on each host, and so are not repeated.
  * @throws CommandError if the flag does not name a step or group that the run has finished
  */
 async function listStepsKept(
@@ -95,9 +95,8 @@ async function listStepsKept(
 }
 
 /**
- * Some loops read their list of items during the run. Returns those lists, so that the new plan loops over the same items.
- * A list is dropped if the loop's group of steps failed and was cleaned up.
- * For a loop that this run has not reached, the list from an earlier run is used.
+ * Returns the item lists that loops have read at run time, so that the new plan loops over the same items.
+ * Lists from earlier runs are included. A loop whose group of steps was cleaned up after a failure reads its list again.
  */
 function listKeptLists(plan: Plan, { lists, cleanup }: Run): readonly (readonly [string, string])[] {
   const reopened = new Set(cleanup?.repeat)
@@ -111,8 +110,8 @@ function listKeptLists(plan: Plan, { lists, cleanup }: Run): readonly (readonly 
 }
 
 /**
- * Lists the steps that drained a host from the load balancer, if the host has been put back since.
- * A drain is left out if it must be repeated because its group of steps failed and was cleaned up.
+ * Lists the load balancer drains that need not be repeated, because their host is already back in service.
+ * A drain does not count if its group of steps was cleaned up after a failure.
  */
 function listFinishedDrains({ steps }: Plan, journal: Run): readonly Step[] {
   const isDone = (id: string): boolean =>

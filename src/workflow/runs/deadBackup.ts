@@ -1,4 +1,4 @@
-// A backup whose controller has died keeps its locks. Nobody resumes a nightly backup, so the next backup takes those locks over.
+// Lets a new backup take over the host locks of a backup whose process has died. Nobody would resume a nightly backup by hand.
 import { currentProcessId } from '../../adapters/terminal/thisProcess.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -10,15 +10,15 @@ import { replayJournal } from './openCommands.ts'
 import { listRunIds, loadRun, type StoredRun } from './runFolder.ts'
 
 /**
- * If locking failed because a killed backup run still holds the lock, returns that run so that its lock can be taken over.
- * Returns undefined unless the run's local journal shows that it has left no service stopped.
+ * Returns the killed backup run that holds a lock, if it is safe to take that lock over.
+ * That is safe only if the run's local journal shows that no service was left stopped.
  */
 export function findDeadBackupSafeToTakeOver(lockError: unknown, topology: Topology, runsDir: string) {
   if (!(lockError instanceof HostLocked)) return undefined
   const deadRun = findDeadLockHolder(lockError.lease, topology.name, runsDir)
   const command = deadRun?.origin.by
   if (!deadRun || command?.verb !== 'backup') return undefined
-  // A test restore never stops a service. It just leaves a copy of the data behind, which the next test restore removes.
+  // A killed test restore has stopped no service. It only leaves a copy of the data, which the next test restore removes.
   const willNextTrialCleanUp = topology.backup?.isTried
   const isSafe = command.trial ? willNextTrialCleanUp : !mayHaveLeftServiceStopped(deadRun)
   return isSafe ? { run: deadRun.at.id, set: command.set } : undefined

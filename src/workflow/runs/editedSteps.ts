@@ -32,8 +32,8 @@ export async function listEditedUnfinishedSteps(run: StoredRun, io: Io): Promise
 }
 
 /**
- * Compiles the edited playbook with the same flags and host state as the run's original plan, so that any difference between the
- * plans comes from the edit. A run downloaded from a host has no saved host state, so empty hosts are assumed for it.
+ * Compiles the edited playbook for comparison with a run's plan, using the same flags and host state.
+ * A run that was downloaded from a host has no saved host state, so empty hosts are assumed.
  * Returns undefined if the playbook no longer works with those flags.
  */
 export async function compileEditedPlaybook(
@@ -57,8 +57,8 @@ export async function compileEditedPlaybook(
 }
 
 /**
- * Compiles a playbook as `runbook apply` does, but from the given host state instead of querying the hosts.
- * Where any swarm manager would do, it picks the same manager as the `earlier` plan.
+ * Compiles a playbook as `runbook apply` does, but from the given host state, without querying the hosts.
+ * If there is a choice of swarm managers, it picks the same manager as the `earlier` plan.
  */
 export function compileWithFacts(playbook: ValidPlaybook, earlier: Plan, facts: Facts): Plan {
   const { digest, without, spareManagers = [] } = playbook

@@ -1,4 +1,4 @@
-// Advice after a restore in which a volume has failed. If the backup is the cause, a resume would only repeat the failure.
+// Tells the user what to do after a volume could not be restored. Resuming does not help if the backup is at fault.
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Step, Value } from '../../plan/step.ts'
 import { getSubject } from '../../plan/stepId.ts'
@@ -28,8 +28,8 @@ export function adviseIfVolumeRestoreFailed(
     return formatCommand({ verb: 'restore', file, flags: { backup, volume, to: by.only?.to } })
   }
   const later = unrestored.filter(step => step !== failed)
-  // Restoring a volume ends with starting the services that use it. If such a service also uses a volume that is not restored
-  // yet, the volumes must be restored together, or the service would start with data missing.
+  // Volumes that share a service must be restored together.
+  // Restoring only one would start the service while its other volume still lacks data.
   const sharesService = later.flatMap(listServices).some(service => listServices(failed).includes(service))
   const olderRestore = formatRestore(sharesService ? unrestored : [failed], 'NAME')
   // If the failed command was a full restore, omit `--backup`, so that each volume comes from its newest intact backup.

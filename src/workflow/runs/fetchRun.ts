@@ -64,8 +64,8 @@ export async function loadOrFetchRun(
 }
 
 /**
- * Downloads the newest run from a host.
- * If there is nothing to resume or abandon in that run, downloads an earlier, unfinished `runbook apply` instead.
+ * Downloads the run to resume or abandon from a host.
+ * That is the newest run, or an earlier unfinished `runbook apply` if the newest run needs no action.
  */
 async function fetchRunToEnd(
   command: string,

@@ -20,7 +20,7 @@ export function formatInDoubtAdvice({ steps }: Pick<Run, 'steps'>, id: string): 
   const failure = stepRun?.failure
   // An interrupted step has no command still running, so the usual advice to resume is enough.
   if (failure?.why === 'interrupted') return ''
-  // The resume asks the host for the step's result. Nobody has to decide unless the host cannot tell.
+  // No `--assume` advice is needed yet, because `runbook resume` first asks the host how the step has ended.
   if (failure?.why === 'unreachable')
     return `Resume when ${failure.host} is back. If it is gone for good, \`runbook status\` shows what to do.\n`
   const requests = [...steps].flatMap(([key, run]) =>

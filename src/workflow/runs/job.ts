@@ -22,7 +22,7 @@ export interface Nesting {
   readonly isBrief?: boolean | undefined
   /** True within `ci apply`, whose run folder is deleted with the job. That command prints its own advice on how to continue. */
   readonly isPipeline?: true | undefined
-  /** The command to suggest instead of `resume`, if the run's folder is temporary, or the run is a stage of a repair. */
+  /** The command to suggest when `runbook resume` does not apply, as for a temporary run folder or a stage of a repair. */
   readonly insteadOfResume?: string | undefined
 }
 
@@ -47,7 +47,7 @@ export interface JournaledRun {
   readonly parallel: number
   /** Sends steps to a host one at a time instead of in sequences. */
   readonly oneByOne?: boolean
-  /** True if a repair closes the run. Only its cleanups run then, and no summary is printed. */
+  /** True to run only the cleanup steps and print no summary. `runbook repair` uses this to end an unfinished run. */
   readonly onlyCleansUp?: true
   /** Commands to suggest after the run: `done` on success, `resume` otherwise. */
   readonly next: {
@@ -69,13 +69,13 @@ export interface JournaledRun {
   /** The operator's decision (`--assume`) on whether a step with an unknown outcome has completed. */
   readonly assume?: { readonly step: string; readonly done: boolean }
   /**
-   * The user's decisions (`--assume`) on steps that are unsafe to repeat: HTTP requests that were already sent, and finished
-   * irreversible steps. Maps the step's id to true to skip it, or to false to run it again.
+   * The user's `--assume` decisions on steps that are unsafe to repeat, such as a POST request.
+   * Maps a step's id to true (skip it) or false (run it again).
    */
   readonly requests?: ReadonlyMap<string, boolean>
-  /** The check that the operator waives with this resume. The journal has the earlier ones. */
+  /** The check that the user skips with `runbook resume --waive`. Waivers from earlier resumes are in the journal. */
   readonly waiver?: Waiver | undefined
-  /** For a resumed run: the hosts that have not been rebooted, or locked by another run, since this run was interrupted. */
+  /** For a resumed run: the hosts that are undisturbed since the interruption, with no reboot and no other run. */
   readonly continued?: ReadonlySet<string>
   /** Keeps the host locks alive. Absent if the plan changes nothing and therefore needs no locks. */
   readonly guard?: LeaseHooks

@@ -59,7 +59,7 @@ export function hasHolderExited({ process: processId }: Holder): boolean {
   return hasProcessExited(processId)
 }
 
-/** True if a run holds the host, and its process is not known to have exited. */
+/** True if the host is locked by a run whose process may still be alive. */
 export function isHeldByLiveRun({ state, holder }: HostLease): boolean {
   return state === 'held' && holder !== undefined && !hasHolderExited(holder)
 }
@@ -143,8 +143,8 @@ export const listLocksInSnapshot = (snapshot: LeaseSnapshot | undefined): readon
 
 /**
  * Lists the runs whose only remaining locks are on hosts that the playbook no longer uses.
- * This happens when a host is unreachable while a run releases its locks.
- * `runbook status` does not query unused hosts, so nothing else would ever release such a lock.
+ * A lock stays behind when its host is unreachable at the end of a run.
+ * Nothing else would release it, because `runbook status` does not query unused hosts.
  */
 export function listRunsLeftOnFormerHosts(
   topology: Topology,
@@ -252,7 +252,7 @@ function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
     return 'a `runbook exec` was killed while it had the lock: check that its command has ended on the host, then run: runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
     return `that drill is unfinished. To continue it: runbook drill resume ${runId}. To end it: runbook drill stop FILE, then runbook lock break FILE --reason WHY`
-  // The lock does not tell in which folder the run began, nor whether it can still be resumed. `status` finds out both.
+  // Offer every option, because the lock does not say where the run's folder is, or whether the run can be resumed.
   const fetch = `runbook resume --from-host ${host} FILE`
   const inFolder = `in the folder where it began, one of: runbook resume ${runId} | runbook rollback ${runId} | runbook abandon ${runId}`
   const choices =

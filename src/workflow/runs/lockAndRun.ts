@@ -135,14 +135,12 @@ async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   await updateRecord((old, nowMs) => withRunDone(withRunBegun(old, playbookVersion, nowMs), at.id, nowMs))
 }
 
-/**
- * Maximum age of a plan for which rapidly changing host facts keep their values from planning time, instead of the new values.
- */
+/** For this long after planning, changes in fast-changing host facts do not make the plan stale. */
 const FRESH_PLAN_MS = 60_000
 
 /**
- * Some facts flip back and forth within seconds while the hosts retry something. Reading them again after locking would reject
- * the plan as stale at random, so for a recent plan this keeps the values seen at planning time.
+ * Keeps the planning-time values of facts that flip back and forth while the hosts retry something.
+ * Their new values would make a recent plan look stale at random.
  */
 function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, runtime }: JournaledRun): Facts {
   const plannedAtMs = atPlanning.before?.atMs ?? 0

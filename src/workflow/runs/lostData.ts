@@ -19,8 +19,8 @@ export interface ObservedPlaybook {
 }
 
 /**
- * True if the run's remaining steps touch the hosts of the open-source registry, and so might write to its image storage.
- * False if the run is about to restore or delete the images anyway.
+ * True if resuming the run could write to the open-source registry's storage, and so hide that its images are lost.
+ * That is no concern if the run is about to restore or delete the images anyway.
  */
 function mayResumeWriteToWipedStorage(run: StoredRun, { topology }: ValidPlaybook): boolean {
   const { registry, backup } = topology
@@ -31,7 +31,7 @@ function mayResumeWriteToWipedStorage(run: StoredRun, { topology }: ValidPlayboo
   return registry.hosts.some(host => hostsWithWorkLeft.includes(host))
 }
 
-/** Installing the storage client writes nothing to the storage, and lost images cannot be detected until it is installed. */
+/** Installing the storage client writes no images. It must be allowed, because detecting lost images needs that client. */
 function mayWriteToImageStorage({ kind }: Step): boolean {
   const onlyInstallsStorageClient = kind === 'storage.client'
   return !onlyInstallsStorageClient
@@ -46,9 +46,9 @@ function willReplaceOrRemoveImages({ origin }: StoredRun, stepsLeft: readonly St
 }
 
 /**
- * Returns a reason not to resume the run if the open-source registry has lost its images and a backup can restore them.
+ * Returns a reason not to resume the run, if the open-source registry's lost images should be restored first.
  * A resumed run could push test images or back up the empty storage, and the loss would go unnoticed.
- * @param observed the hosts' state, if the caller has it. Otherwise the hosts are queried when necessary.
+ * @param observed the hosts' state, if the caller has already read it
  */
 export async function explainLostData(
   run: StoredRun,

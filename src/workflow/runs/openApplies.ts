@@ -1,6 +1,6 @@
 /**
- * Finds the `runbook apply` runs that stopped halfway and were never finished or abandoned by the user. It reads the runs'
- * journals rather than the host locks, so it works from any machine, and even after `runbook repair` has released the locks.
+ * Finds the `runbook apply` runs that stopped halfway, and that the user has neither finished nor abandoned.
+ * It reads the runs' journals, so it works from any machine, even after `runbook repair` has released the host locks.
  */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
@@ -37,7 +37,7 @@ export interface OpenApply {
   readonly run: StoredRun
   /** The host to download the run from. Set if this machine lacks the run, or has an outdated copy of its journal. */
   readonly fromHost?: HostName
-  /** The steps that rollbacks of the run have finished. */
+  /** The undo steps that earlier rollbacks of this run have finished. */
   readonly undoSteps: ReadonlySet<StepId>
 }
 
@@ -46,7 +46,7 @@ const countStarts = ({ past }: StoredRun): number =>
 
 const isDone = (run: StoredRun): boolean => replayJournal(run).outcome === 'done'
 
-/** Notes on these hosts that the user has abandoned a run. */
+/** Saves on the given hosts that the user has abandoned a run. */
 export async function markAbandonedOnHosts(
   run: StoredRun,
   hosts: readonly HostName[],
@@ -63,7 +63,7 @@ function ignoreSilentHost(error: unknown): undefined {
 }
 
 /**
- * Lists the unfinished `runbook apply` runs, newest first. The search ends with the last run that covered the whole playbook.
+ * Lists the unfinished `runbook apply` runs, newest first. Runs before the last apply of the whole playbook are ignored.
  * @param sessions connections to the hosts. If omitted, only the runs stored on this machine are searched.
  */
 export async function listOpenApplies(
@@ -115,7 +115,7 @@ async function listCopies({ topology }: ValidPlaybook, sessions: Sessions) {
   return (await Promise.all(lockableHosts(topology).map(listOn))).flat()
 }
 
-/** A damaged run must not prevent a new plan. */
+/** Returns undefined for a damaged run, so that it does not prevent a new plan. */
 function tryToLoadRun(runsDir: string, id: string): StoredRun | undefined {
   try {
     return loadRun(runsDir, id)
@@ -126,8 +126,8 @@ function tryToLoadRun(runsDir: string, id: string): StoredRun | undefined {
 }
 
 /**
- * Downloads a run from several hosts, and returns the copy with the longest journal.
- * Returns undefined if no copy is intact, or if the run belongs to a command such as a backup or restore.
+ * Downloads a `runbook apply` run from several hosts, and returns the copy with the longest journal.
+ * Returns undefined for runs of other commands, or if no copy is intact.
  */
 async function readLongestCopy(id: string, hosts: readonly HostName[], runsDir: string, sessions: Sessions) {
   const readOn = async (fromHost: HostName) => {

@@ -56,8 +56,7 @@ export function listStepsFinishedBefore({ continues, steps }: Plan): readonly St
 }
 
 /**
- * Lists the steps whose saved output (`register`) made a later `assert` step fail.
- * The assertion will keep failing until these steps run again and produce a different output.
+ * Lists the steps that must run again before a failed `assert` step can pass, because it tests their saved output (`register`).
  */
 export function listFailedMeasurements({ steps }: Plan, journal: Run): readonly Step[] {
   const failed = steps.filter(
@@ -80,9 +79,9 @@ export function isCleanupCutOff({ steps }: Plan, journal: Run): boolean {
 }
 
 /**
- * True if running `runbook apply` again would repeat work that this run has done. A new apply normally skips a finished step
- * whose postcondition (`goal`) still holds. The exceptions are playbooks marked as a one-off procedure, and steps that stop a
- * systemd unit which has since been started again.
+ * True if a new `runbook apply` would repeat work that this run has done.
+ * It repeats the steps of a one-off procedure, and the steps that cannot check whether they are needed.
+ * It also stops a service again, if that service has been started since.
  */
 export function wouldApplyRepeatWork(plan: Plan, journal: Run): boolean {
   const isAction = ({ opaque, goal }: Step): boolean =>
@@ -101,8 +100,8 @@ export function wouldApplyRepeatWork(plan: Plan, journal: Run): boolean {
 }
 
 /**
- * When a group of steps fails and is cleaned up, a resume normally restarts the group.
- * Lists the steps that are unsafe to repeat in that case: a finished irreversible step, and the steps before it in the group.
+ * Lists the steps that a resume must not repeat when it restarts a failed group of steps.
+ * These are the group's finished irreversible steps, and all steps before them.
  */
 export function listStepsNotToBeginAgain(plan: Plan, journal: Run): readonly Step[] {
   const kept = plan.steps.filter(({ id }) => journal.steps.get(id)?.kept).map(({ id }) => id)
@@ -150,7 +149,7 @@ export function listOpenCommands(run: RunWithJournal): readonly OpenCommand[] {
   return listPossiblyStartedCommands(run).filter(({ step, op }) => steps.get(step.id)?.open === op)
 }
 
-/** Lists the commands that may be running: the unfinished ones, and those queued after them in a sequence sent to a host. */
+/** Lists the commands that may be running. This includes commands that were queued on a host behind an unfinished command. */
 export function listPossiblyStartedCommands(run: RunWithJournal): readonly OpenCommand[] {
   const { steps: progressByStep } = replayJournal(run)
   return run.plan.steps.flatMap(step => {

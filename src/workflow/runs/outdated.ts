@@ -45,7 +45,7 @@ function getBranchCommit(ref: FactRef, facts: Facts): string | undefined {
   return (facts.get(factKey(ref)) as { readonly commit: string } | null | undefined)?.commit
 }
 
-/** Returns undefined if the playbook is now missing or invalid, since a resume or rollback needs none. */
+/** Loads a run's playbook, or returns undefined if it is now missing or invalid. A resume or rollback works without it. */
 export async function tryLoadPlaybookOfRun(run: PlanWithOrigin, io: Io): Promise<ValidPlaybook | undefined> {
   const { without } = getWithoutAndOnlyFlagValues(run.plan)
   const quietIo = { ...io, err: () => undefined }
@@ -150,8 +150,8 @@ export function hasRestoredAllSelectedData(run: StartedRun, journal: Run): boole
 }
 
 /**
- * Returns the command to suggest when a failed `runbook apply` needs a new plan. If another `runbook apply` would repeat
- * user-defined steps that have already changed a host, this suggests `runbook resume --edited` instead.
+ * Returns the command to suggest when a failed `runbook apply` needs a new plan.
+ * Prefers `runbook resume --edited` if a second apply would repeat user-defined steps.
  */
 export function adviseAfterFailedApply(run: StartedRun, journal: Run, cwd: string): AdvisedCommand {
   const { plan } = run
@@ -176,7 +176,7 @@ function adviseNewPlan(run: StartedRun, journal: Run, cwd: string): AdvisedComma
   const isApply = command === undefined
   const isPlainBackup = command?.verb === 'backup' && !command.trial
   const { id, file, runsDir } = getRunAddress(run, cwd)
-  // If steps may still be running, the hosts are still locked, and only `runbook resume --replan` can take over those locks.
+  // While steps may be running, the hosts stay locked. Only `runbook resume --replan` can take over those locks.
   const canRepeatCommand = !mayHaveStepsStillRunning(run) && (isApply || isPlainBackup)
   if (!canRepeatCommand) return { verb: 'resume', subject: id, flags: { runsDir, replan: true } }
   return isApply ? adviseAfterFailedApply(run, journal, cwd) : { verb: 'backup create', file }
@@ -188,20 +188,20 @@ interface RepeatedEnding {
   readonly isPlanAtFault: boolean
 }
 
-/** Describes a step of a resumed run that has failed more than once. A step whose outcome is unknown does not count. */
+/** Returns a message if a step has failed again after a resume. A step with an unknown outcome does not count as failed. */
 export function explainRepeatedFailure({ steps }: Run): string | undefined {
   const [id] = [...steps].find(([, { state, attempt }]) => state === 'failed' && attempt > 1) ?? []
   return id && `${id} has failed again`
 }
 
-/** Looks at how a run last ended, and returns the reason if resuming it would just end in the same way. */
+/** Predicts whether a resume would just fail or stop in the same way again, and returns the reason if so. */
 export function findRepeatedEnding(
   { plan, origin: { by, winds: replacedRunIds } }: StartedRun,
   { outcome, held = [], steps, cleanup }: Run,
   wasResumed: boolean,
 ): RepeatedEnding | undefined {
-  // A step was not started because the cluster would lose its quorum while another member is down.
-  // The old plan does not repair that member, so another resume would stop at the same step.
+  // A step was held back to protect the quorum, because a cluster member is down.
+  // This plan does not repair that member, so another resume would stop at the same step.
   if (outcome === 'stopped' && wasResumed && held[0])
     return { why: `${held[0].step} was held back again to keep a quorum`, isPlanAtFault: true }
   if (outcome !== 'failed') return undefined
@@ -236,9 +236,8 @@ export function findRepeatedEnding(
 }
 
 /**
- * Returns a function that suggests a better command than `runbook resume` if resuming would fail in the same way.
- * @param resumed set for a resumed run, to test whether a new plan would be accepted before suggesting it. Other runs skip that
- *   test, because their plan was accepted a moment ago.
+ * Returns a function that suggests a better command than `runbook resume`, for when resuming would fail again.
+ * @param resumed set for a resumed run. Its plan may be old, so a new plan is tested before it is suggested.
  */
 export function createNextCommandSuggesterForFailedRun(
   startedRun: StartedRun,
@@ -249,8 +248,8 @@ export function createNextCommandSuggesterForFailedRun(
     const { id, file, runsDir } = getRunAddress(startedRun, cwd)
     if (isRollbackAdvised(startedRun, run)) return { verb: 'rollback', subject: id, flags: { runsDir } }
     const ending = findRepeatedEnding(startedRun, run, resumed !== undefined)
-    // A step is interrupted when a file or secret that it needs has changed.
-    // If the step had already begun, the run ends as 'in-doubt' rather than 'failed', but it should get the same advice.
+    // Treat an interrupted step, such as one whose input file has changed, like a failed step.
+    // The run's outcome may be 'in-doubt' in that case, but the advice should be the same.
     const isInterrupted = [...run.steps.values()].some(({ failure }) => failure?.why === 'interrupted')
     const hasFailed = run.outcome === 'failed' || (run.outcome === 'in-doubt' && isInterrupted)
     const status = { verb: 'status', file }
@@ -265,8 +264,8 @@ export function createNextCommandSuggesterForFailedRun(
 }
 
 /**
- * Returns a function that produces detailed advice after a failed run. It diagnoses the cluster as `runbook status` does in two
- * cases: the cluster may have lost its quorum, or the user would be told to run `runbook status` anyway.
+ * Returns a function that produces detailed advice after a failed run.
+ * If the cluster itself may be broken, the advice comes from the diagnosis of `runbook status`.
  */
 export function createFailedRunAdviser(
   startedRun: StartedRun,

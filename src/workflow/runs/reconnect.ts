@@ -13,13 +13,13 @@ import type { RunOrigin } from './runFolder.ts'
 export interface RunConnection {
   readonly runtime: Runtime
   readonly sessions: Sessions
-  /** If set, these results are used instead of sending the run's own queries, which are untrusted in a downloaded run. */
+  /** Answers to use without sending the run's queries. Set for a downloaded run, whose queries are untrusted. */
   readonly knownFacts?: Facts
 }
 
 /**
- * Returns the SSH settings for a run's hosts. A run that was downloaded from a host could be forged, so its settings are taken
- * from the local playbook instead, and hosts that the playbook does not list are skipped.
+ * Returns the SSH settings for a run's hosts.
+ * A run that was downloaded from a host could be forged, so it gets only the hosts and settings of the local playbook.
  */
 function chooseTrustedLogins(origin: RunOrigin, plan: Plan, without: readonly HostName[] = []) {
   const { ssh, fetched } = origin

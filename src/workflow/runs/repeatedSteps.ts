@@ -1,4 +1,4 @@
-/** Keeps a new `apply` from repeating what a failed run has finished. */
+/** Keeps a new `runbook apply` from repeating the steps that a failed run has finished. */
 import { resolve } from 'node:path'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -29,11 +29,11 @@ import {
 
 interface NewApply {
   readonly runsDir: string
-  /** The runs that `resume --replan` replaces. */
+  /** Ids of the runs that `runbook resume --replan` replaces. */
   readonly continues?: readonly string[]
   /**
-   * In a CI job, the commit being applied. If it differs from the failed run's commit, repeating steps is just a warning, which
-   * the reviewers of the pull request see with the plan.
+   * In a CI job, the commit being applied.
+   * A new commit may repeat a failed run's steps, since its reviewers see a warning about that.
    */
   readonly mergedCommit?: string | undefined
 }
@@ -41,9 +41,7 @@ interface NewApply {
 const isDeclaredIrreversible = ({ risk, inferredRisk }: Step): boolean =>
   risk === 'irreversible' && !inferredRisk
 
-/**
- * Adds a finding if the plan repeats custom steps that a failed run has finished. It is an error if repeating them can do harm.
- */
+/** Warns if the plan repeats user-defined steps that a failed run has finished. If that can do harm, the warning is an error. */
 export async function checkRepeatedSteps(
   observation: Observation,
   playbook: ValidPlaybook,
@@ -52,8 +50,8 @@ export async function checkRepeatedSteps(
   io: Io,
 ): Promise<Observation> {
   const { plan, facts } = observation
-  // A plan from `runbook resume --edited` already omits the finished steps, so it needs no check. But if that run fails too and
-  // is replaced with `--replan`, the new plan omits only the steps from before that run, so it must be checked.
+  // Skip the check for `runbook resume --edited`, whose plan already omits the finished steps.
+  // A later `--replan` of that run does need the check, because it omits only the steps of the first run.
   const [replaced = plan.continues?.run] = args.continues ?? []
   if ((plan.continues && plan.continues.run === replaced) || !plan.steps.some(isPlaybookAction))
     return observation
@@ -82,7 +80,7 @@ export async function checkRepeatedSteps(
     const isRefused =
       !isCorrectedInReview(open, args) &&
       (repeated.some(step => sendsOnce(step) || final.has(step.id)) || (isHarmful && !isReplanned))
-    // `resume --edited` may be what has advised `--replan`, so this warning must not send the user back to it.
+    // Do not suggest `runbook resume --edited` here. That command may have sent the user to `--replan` in the first place.
     const help = isReplanned && { help: 'continue only if it is safe to run these steps a second time' }
     findings.push(isRefused ? finding : { ...finding, ...help, severity: 'warning' })
   }
@@ -96,9 +94,8 @@ const isCustomChange = (step: Step): boolean =>
   isPlaybookAction(step) && !PASSIVE_STEP_KINDS.includes(step.kind)
 
 /**
- * Lists the steps of a failed run that a new plan should not repeat.
- * This includes interrupted steps, which may have finished on the host since.
- * Cleanup steps are meant to run in every attempt, so they are included only if they send a request such as a POST.
+ * Lists the steps of a failed run that a new plan should not repeat. Interrupted steps count, since they may have finished.
+ * Cleanup steps may be repeated, unless they send a request such as a POST.
  */
 function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId> {
   const journal = replayJournal(run)
@@ -115,11 +112,12 @@ function listStepsNotToRepeat({ run, undoSteps }: OpenApply): ReadonlySet<StepId
 }
 
 /**
- * True if it may be harmful to restart a one-off procedure from its first step. A restart counts as harmless when no finished
- * step is irreversible and at least one finished step has since been changed, for example to deploy a corrected release.
+ * True if it may be harmful to restart a one-off procedure from its first step.
+ * A restart is fine if the user has corrected a finished step, for example to deploy a fixed release.
+ * It is never fine after an irreversible step.
  */
 function wouldHarmProcedure({ run }: OpenApply, finished: ReadonlySet<StepId>, plan: Plan): boolean {
-  // Steps also differ after an upgrade of runbook, or when a value from the hosts has changed. Neither is a correction.
+  // The user has corrected nothing if the playbook is unchanged. Its steps may still differ, for example after a runbook upgrade.
   if (plan.from.playbook === run.plan.from.playbook) return true
   const stepsNow = new Map(plan.steps.map(step => [step.id, step]))
   const isOtherWorkNow = (step: Step): boolean => {
@@ -131,7 +129,7 @@ function wouldHarmProcedure({ run }: OpenApply, finished: ReadonlySet<StepId>, p
   return !run.plan.steps.some(step => finished.has(step.id) && isOtherWorkNow(step))
 }
 
-/** True if this CI job applies a different commit than the failed run did. In CI, a playbook is fixed by a new pull request. */
+/** True if this CI job applies a new commit, which we take as a reviewed fix for the failed run. */
 function isCorrectedInReview({ run }: OpenApply, { mergedCommit }: NewApply): boolean {
   const failedCommit = run.origin.reviewed?.commit
   return mergedCommit !== undefined && failedCommit !== undefined && mergedCommit !== failedCommit

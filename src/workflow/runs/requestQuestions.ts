@@ -1,4 +1,4 @@
-/** Stops `runbook resume` from repeating a POST, a PATCH or an irreversible step until the user has said whether to repeat it. */
+/** Makes `runbook resume` ask before it repeats a POST, a PATCH or an irreversible step. */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -13,8 +13,8 @@ import { getRunAddress } from './outdated.ts'
 import type { StoredRun } from './runFolder.ts'
 
 /**
- * Lists the steps that the user must decide about with `--assume` before a resume. These are HTTP requests that have failed, plus
- * the sent requests and irreversible steps in any group of steps that the resume would restart.
+ * Lists the steps that a resume may repeat only if the user says so with `--assume`.
+ * These are failed HTTP requests, plus the HTTP requests and irreversible steps of a group that would be restarted.
  */
 export function listRequestsToDecide(run: StoredRun): readonly Step[] {
   const journal = replayJournal(run)
@@ -82,8 +82,8 @@ export function requireRequestsDecided(
 }
 
 /**
- * A resume may send an HTTP request while it finishes an interrupted cleanup. It then stops instead of restarting the group of
- * steps, which would send the request again. This throws an error that asks the user to decide about that request.
+ * Asks the user to decide with `--assume` about an HTTP request that a cleanup step has just sent.
+ * The resume has stopped after the cleanup, because restarting the group of steps would send that request again.
  */
 export function requireRequestsOfCleanupDecided(before: StoredRun, after: StoredRun, io: Io): void {
   const events = after.past.events.slice(before.past.events.length)

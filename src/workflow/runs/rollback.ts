@@ -75,8 +75,8 @@ export async function rollBackIfRequested(
 }
 
 /**
- * Returns the run's state from its journal. Several steps may be sent to a host as one batch, and the host may never have reached
- * the later steps. Those steps must not be undone, so this asks the hosts which steps were started.
+ * Returns the run's state for a rollback, without the steps that never started.
+ * Steps are sent to a host in batches, so only the host knows how far it got.
  */
 async function replayWithoutUnreachedSteps(storedRun: StoredRun, io: Io): Promise<Run> {
   const { plan, origin, past } = storedRun

@@ -3,8 +3,8 @@ import type { Run } from '../../run/fold.ts'
 import { getVerb, type PlanWithOrigin } from './runFolder.ts'
 
 /**
- * True if the user should be advised to roll back a failed `runbook apply`. Steps marked `undoAdvised` make a change and then
- * test it. The test has failed if the step failed in a wait, or in the command directly after a wait.
+ * True if a rollback is the best advice after a failed `runbook apply`.
+ * That is so when a step marked `undoAdvised` has made its change, and then failed while testing it.
  */
 export function isRollbackAdvised({ plan, origin }: PlanWithOrigin, run: Run): boolean {
   if (getVerb(origin) !== 'apply' || run.outcome !== 'failed') return false

@@ -11,8 +11,7 @@ interface RunToUndo {
 }
 
 /**
- * Loads the run to roll back.
- * Given an unfinished rollback, loads the run that it undoes, so that the same command can be repeated.
+ * Loads the run to roll back. For the id of an unfinished rollback, loads the original run, so that the rollback can be retried.
  */
 export function loadRunToUndo(runsDir: string, id: string | undefined): RunToUndo {
   const requestedRun = loadRun(runsDir, id)
@@ -23,7 +22,7 @@ function findUnfinishedRollback(runsDir: string, run: StoredRun): RunToUndo | un
   const rollback = findLastRollback(runsDir, run)
   if (!rollback || listUnfinishedSteps(rollback).length === 0) return undefined
   const [undoneRunId = '', ...earlierAttemptIds] = listReplacedRunIds(rollback.origin)
-  // If a step of the earlier rollback has an unknown outcome, only `runbook resume` can resolve it, so do not retry here.
+  // Do not retry a rollback whose steps may still be running. Only `runbook resume` can find out how they ended.
   if (mayHaveStepsStillRunning(rollback) || !listRunIds(runsDir).includes(undoneRunId)) return undefined
   const earlierAttempts = earlierAttemptIds.map(id => loadRun(runsDir, id))
   return { storedRun: loadRun(runsDir, undoneRunId), attempts: [...earlierAttempts, rollback] }

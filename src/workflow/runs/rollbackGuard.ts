@@ -51,11 +51,11 @@ export async function requireNoWaitForRebuiltHost(
 export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin, io: Io): Promise<void> {
   const voterKeys = new Set(plan.quorums.flatMap(({ voters }) => voters.map(({ up }) => factKey(up))))
   const stopsVoter = plan.steps.some(({ during }) => during.some(check => voterKeys.has(factKey(check))))
-  // A migration's plan is made from two playbooks, but the safety checks can handle only a single playbook.
-  // So the rollback of a migration is checked only if it stops a voting member.
+  // Check the rollback of a migration only if it could cost a quorum.
+  // The safety checks handle a single playbook, but a migration's plan is made from two.
   const changesProduct = origin.by?.verb !== 'migrate' && !plan.steps.every(comesFromPlaybook)
   if (!stopsVoter && !changesProduct) return
-  // A playbook that no longer loads must not keep anybody from undoing its run.
+  // The rollback must work even if the playbook is now missing or invalid.
   const playbook = await tryLoadPlaybookOfRun({ plan, origin }, io)
   if (!playbook && stopsVoter)
     io.err(
@@ -65,8 +65,7 @@ export async function guardRollback(plan: Plan, facts: Facts, origin: RunOrigin,
   const quiet = { ...io, err: () => undefined }
   const findings = await checkRollbackWithApplyGuards(plan, facts, playbook, quiet).catch(
     (error: unknown) => {
-      // If the rollback stops no voting member, the checks could only have produced warnings.
-      // Failing to run them must then not block the rollback.
+      // Ignore a failure of the checks if no quorum is at stake. They could only have produced warnings then.
       if (stopsVoter || !(error instanceof CommandError)) throw error
       return []
     },

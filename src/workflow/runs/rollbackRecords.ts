@@ -1,6 +1,6 @@
-// Some steps save a file on the host that says how to undo them (an "undo record"), and their undo is complete once that file is
-// gone.
-// But if the file is missing before the rollback starts, the step cannot be undone, and must not be mistaken for already undone.
+// Finds the steps that cannot be rolled back because their undo record is missing.
+// An undo record is a file in which a step saves on the host how to undo it.
+// Undoing the step deletes that file, so a missing file must not be mistaken for a finished undo.
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -12,7 +12,7 @@ import { undoableFact } from '../../steps/kinds/undoRecord.ts'
 export interface RecordedRollback {
   /** The rollback plan, without the steps whose saved undo information is missing from the host. */
   readonly plan: Plan
-  /** A step whose saved undo information has disappeared from the host. Neither it nor any earlier step is undone. */
+  /** A step that cannot be undone, because its undo information is gone from the host. The rollback stops before this step. */
   readonly lost?: Step
   /** Steps that were cut short, apparently before they saved their undo information on the host. They are not undone. */
   readonly unrecorded: readonly Step[]
@@ -49,8 +49,8 @@ export function limitToUndoRecords(
 }
 
 /**
- * True if the journal shows that a step saved its undo information at `recordPath`. That is the case if a command that mentions
- * the path has succeeded. If the journal has no result for any such command, it is enough that the step finished.
+ * True if the journal shows that a step saved its undo information at `recordPath`.
+ * The evidence is a successful command that mentions the path. If the journal lacks such commands, a finished step counts.
  */
 function wasRecordWritten({ id, run }: Step, recordPath: string, events: readonly Event[]): boolean {
   const endedOps = events.filter(event => event.kind === 'op-ended').filter(({ step }) => step === id)

@@ -9,7 +9,7 @@ import type { Sessions } from '../../run/runtime.ts'
 import { describeCommandsForReview } from './fetchedWork.ts'
 import type { PlanWithOrigin, RunOrigin } from './runFolder.ts'
 
-/** The plan of a large cluster is far larger than any other stored file. */
+/** This size limit is higher than for other stored files, because the plan of a large cluster is huge. */
 const MAX_RUN_CHARACTERS = 2 ** 28
 
 type RunCopy = { readonly [part in 'plan' | 'run' | 'journal']: Buffer }
@@ -29,7 +29,7 @@ export async function downloadRun(
   return plan && run && journal && { plan, run, journal }
 }
 
-/** Thrown for a copy whose plan, which is uploaded in chunks while the run begins, has not arrived in full. */
+/** Thrown if a host has only part of a run's plan. The plan is uploaded in chunks while the run begins. */
 export class IncompleteCopy extends Error {}
 
 /** @throws Error if a part of the copy is malformed, or does not fit the others */

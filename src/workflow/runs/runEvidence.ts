@@ -27,7 +27,7 @@ const OLDEST_RESUMABLE_VERSION = '0.1'
 
 const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')
 
-/** A later minor version may have written steps that this one does not know. */
+/** True if this runbook can run a plan from the given version. A newer minor version may use steps that we do not know. */
 function canRunStepsOf(version: string): boolean {
   const minor = majorMinor(version)
   return isVersionAtLeast(minor, OLDEST_RESUMABLE_VERSION) && isVersionAtLeast(packageVersion(), minor)
@@ -66,8 +66,8 @@ function describeReplacement(id: string, successor: string): string {
 }
 
 /**
- * Describes how an edit of the playbook has changed the unfinished steps of a run. Call it only after an edit.
- * @param assumedDone a step that the operator has declared done, and that therefore does not run
+ * Returns a message if a playbook edit affects the run's unfinished steps. Call it only after an edit.
+ * @param assumedDone a step to ignore, because the user has declared it done
  */
 export async function explainEditedSteps(
   run: StoredRun,
@@ -75,8 +75,8 @@ export async function explainEditedSteps(
   assumedDone?: StepId,
 ): Promise<string | undefined> {
   const { origin } = run
-  // Only an `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
-  // they are half done. Another build of runbook may compile the same playbook differently, so its runs cannot be compared.
+  // Check only `runbook apply` for edits. Other commands, such as `recover`, may be impossible to plan again when half done.
+  // Also skip runs of another runbook build, which may compile the same playbook differently.
   const canComparePlans = getVerb(origin) === 'apply' && origin.build === describeVersion()
   if (!canComparePlans) return undefined
   const editedIds = (await listEditedUnfinishedSteps(run, io))
@@ -129,8 +129,8 @@ export async function readCopyEvidence(
       const successor = marker?.toString().trim()
       if (successor !== undefined)
         return { replaced: `${describeReplacement(at.id, successor)}, according to ${host}` }
-      // A resume appends a 'run-started' event to the host's copy of the journal, so look for one after the end of the
-      // local journal. Comparing lengths is not enough, because a crash can cut the local journal short.
+      // Detect a resume on another machine by an extra 'run-started' event in the host's copy of the journal.
+      // A longer copy alone proves nothing, because a crash can cut the local journal short.
       const wasResumedElsewhere =
         remoteJournal?.subarray(0, localJournal.length).equals(localJournal) === true &&
         remoteJournal.subarray(localJournal.length).includes('"kind":"run-started"')
@@ -144,7 +144,9 @@ export async function readCopyEvidence(
 
 const AUDIT_LINES_TO_SEARCH = 200
 
-/** Describes a run that has locked one of the hosts in the meantime. `runbook exec` and completed backups do not count. */
+/**
+ * Returns a message if another run has used one of the hosts since this run. `runbook exec` and completed backups do not count.
+ */
 export async function findLaterRun(
   { at, origin }: StoredRun,
   leases: readonly HostLease[],
@@ -152,9 +154,9 @@ export async function findLaterRun(
 ): Promise<string | undefined> {
   const others = await Promise.all(
     leases.map(async ({ host, state, holder }) => {
-      // Skip hosts that are still locked: that conflict is reported later, when the resumed run tries to lock them.
+      // Skip hosts that are still locked. The resumed run reports that conflict when it tries to lock them.
       if (state !== 'free' || holder === undefined || holder.run === at.id) return []
-      // A rollback does not lock unreachable hosts, so the last lock on such a host belongs to the run that it undoes.
+      // Ignore the run that is being rolled back. It is still the last holder on hosts that the rollback could not reach.
       if (origin.winds?.includes(holder.run)) return []
       const text = await (await sessions.to(host)).audit?.(AUDIT_LINES_TO_SEARCH)
       const parseLine = (line: string) => parseStored<AuditEntry>('auditEntry', line).content ?? []
@@ -192,8 +194,8 @@ function beganRunThatMayChangeHost(entry: AuditEntry, laterEntries: readonly Aud
 }
 
 /**
- * Describes a host that was reinstalled meanwhile. The remaining steps would rely on finished steps whose work is gone, and
- * could for example restore images into a folder where nothing is mounted.
+ * Returns a message if a host was reinstalled, and has lost the work of finished steps.
+ * Resuming would be unsafe: it could, for example, restore images into a folder where nothing is mounted.
  */
 async function explainRebuiltHost(
   run: StoredRun,
@@ -209,10 +211,7 @@ async function explainRebuiltHost(
   return `${describeReinstalledHost(undone.host, run)}: there is no sign of the finished step ${undone.id}`
 }
 
-/**
- * A half-finished step may be waiting for another host, such as a swarm manager.
- * If that other host has been reinstalled, the wait would never succeed, and this returns a message that says so.
- */
+/** Returns a message if a half-finished step would wait in vain for another host, because that host was reinstalled. */
 async function explainRebuiltPeer(
   run: StoredRun,
   leases: readonly HostLease[],
@@ -234,8 +233,8 @@ async function explainRebuiltPeer(
 }
 
 /**
- * Returns a message if the run's unfinished steps use a host that has since been reinstalled. The steps may still work, so
- * `runbook resume` is allowed. But they were planned for the host's old contents, so the user is advised to make a new plan.
+ * Returns a message if the run's unfinished steps use a host that has since been reinstalled.
+ * Resuming is still allowed, but a new plan is advised, because the steps were planned for the host's old contents.
  */
 export function explainNewDisk(run: StoredRun, leases: readonly HostLease[]): string | undefined {
   const needed = listInvolvedHosts({ hosts: run.plan.hosts, steps: listUnfinishedSteps(run), quorums: [] })
@@ -251,7 +250,7 @@ function hasNewDisk(host: HostName, leases: readonly HostLease[]): boolean {
   return leases.some(({ host: name, epoch: timesLocked }) => name === host && timesLocked === 0)
 }
 
-/** Lists the steps whose work was lost: their host was reinstalled after the run, and their postcondition no longer holds. */
+/** Lists the finished steps whose work is gone, because their host was reinstalled. */
 export async function listStepsLostWithDisk(
   steps: readonly Step[],
   leases: readonly HostLease[],

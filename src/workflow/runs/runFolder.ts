@@ -41,7 +41,7 @@ export interface RunOrigin {
   readonly playbook: string
   /** The playbook's path as typed on the command line, for use in suggested commands. */
   readonly named: string
-  /** The file of `-i`, relative to the playbook's folder. */
+  /** The inventory file (`-i`), relative to the playbook's folder. */
   readonly inventory?: string | undefined
   readonly ssh: SshSpec
   /** Version of runbook that started the run. Absent in runs from older versions. */
@@ -116,7 +116,7 @@ export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>):
   return formatCommand({ verb: origin.by?.verb === 'reset' ? 'apply' : 'status', file: origin.named })
 }
 
-/** The suggested command omits the run's `--set` values, because the rollback has removed those values from the hosts. */
+/** Returns the command to suggest after a rollback. It omits the run's `--set` values, since the rollback has reverted them. */
 export function suggestCommandAfterRollback({ named }: Pick<RunOrigin, 'named'>): string {
   return formatCommand({ verb: 'status', file: named, omitsSet: true })
 }
@@ -290,7 +290,9 @@ function upgradeOrigin(origin: RunOrigin): RunOrigin {
   return { ...origin, by: { ...by, options: { ...by.options, except: String(except) } } }
 }
 
-/** Loads the run that a new run replaces or rolls back. Any further ids are those of earlier attempts at a rollback. */
+/**
+ * Loads the run that a new run replaces or rolls back. That run's id is first in the list, before any earlier rollback attempts.
+ */
 export function loadReplacedRun(runsDir: string, [id]: readonly string[] = []): StoredRun | undefined {
   return id === undefined ? undefined : loadRun(runsDir, id)
 }
@@ -350,7 +352,7 @@ export function listRecentRunsOfPlaybook(runsDir: string, playbook: string): rea
   return recentIds.filter(id => isRunOfPlaybook(readOriginIfIntact(runsDir, id), playbook))
 }
 
-/** True for a run of this playbook, with the inventory that the command uses for it. `path` is absolute. */
+/** True if a run used the playbook at the absolute `path`, and the same inventory file as the current command. */
 export function isRunOfPlaybook(origin: Partial<RunOrigin> | undefined, path: string): boolean {
   return origin?.playbook === path && origin.inventory === getInventory(path)
 }

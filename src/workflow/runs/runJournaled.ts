@@ -288,8 +288,7 @@ async function printSummary(
     cleanup: describeCleanup(plan, run),
     tookSeconds: (runtime.clock.now() - startedMs) / 1000,
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
-    // Compare the steps that ran with the steps that were expected to run.
-    // For a resumed run there is no such expectation, because the hosts' state before the first attempt is no longer known.
+    // Compare the steps that ran with the plan's prediction. A resumed run has none, since the hosts' original state is unknown.
     fidelity: compareRunWithPlan(
       withStartTime(plan, run.id),
       startedOps,
@@ -358,10 +357,7 @@ function chooseExitCode(
   return didRestoreOnlyFetchCorruptArchive(plan, run) ? exits.refused : exitCodeOfRun(run.outcome, signal)
 }
 
-/**
- * True if a restore failed on a corrupt archive, and has done nothing so far but download files.
- * Large archives cannot be verified before the run, so their damage shows up only at this point.
- */
+/** True if a restore hit a corrupt archive before it changed anything. Large archives are verified only during their download. */
 function didRestoreOnlyFetchCorruptArchive({ steps }: Plan, run: Run): boolean {
   const hasFoundCorruptArchive = ({ id }: Step): boolean => {
     const { failure } = run.steps.get(id) ?? {}
@@ -392,8 +388,8 @@ async function suggestNextCommand(run: Run, job: JournaledRun): Promise<Suggesti
   const willRollBack =
     run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)
   if (willRollBack) return { line: NO_SUGGESTION }
-  // If the run is one stage of a larger command such as `runbook repair`, do not suggest `runbook resume`.
-  // It would continue just this stage, which may be unable to finish without the later stages.
+  // Within a larger command such as `runbook repair`, suggest repeating that command.
+  // `runbook resume` would continue just this stage, which may be unable to finish without the later stages.
   if ((run.outcome === 'stopped' || nesting.isStage) && nesting.insteadOfResume !== undefined)
     return { line: nesting.insteadOfResume }
   if (nesting.isPipeline) return { line: NO_SUGGESTION }

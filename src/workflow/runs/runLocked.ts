@@ -54,7 +54,9 @@ import { isSameMachine } from '../../diagnosis/machines.ts'
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockedHosts: readonly HostName[]
   readonly continues?: readonly string[]
-  /** Ids of earlier runs that left stale locks on unused hosts. This run may take those locks, without replacing the runs. */
+  /**
+   * Ids of earlier runs that left stale locks on unused hosts. This run may take over those locks, but does not replace the runs.
+   */
   readonly leftOverRuns?: readonly string[]
   /** How long to wait for hosts that another run holds, such as '10m'. */
   readonly lockTimeout: string | undefined
@@ -64,7 +66,7 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly requireStillFits?: (facts: Facts, unanswered: readonly UnansweredQuery[]) => Promise<void> | void
   /** True if some queries got no answer during planning. The hosts are then always queried again after locking. */
   readonly hasUnansweredQueries?: boolean
-  /** Called under the lock, once it is certain that the plan runs. */
+  /** Called just before the first step, once all checks have passed and any host locks are held. */
   readonly beforeSteps?: (() => Promise<void>) | undefined
   /** What this run should write to the cluster description that the hosts store. Absent for a resume or a rollback. */
   readonly recording?: Recording
@@ -148,15 +150,15 @@ export async function runLocked(job: LockedRun): Promise<number> {
   return exits.locked
 }
 
-/** Sets the advice for a Ctrl-C that arrives before or after the run's steps. */
+/** Chooses the advice to print if the user presses Ctrl-C before or after the run's steps. */
 function adviseOnInterruptedRun(
   { at, plan, next, nesting: { isPipeline, insteadOfResume } = {}, io }: LockedRun,
   origin: RunOrigin,
   state: 'unstarted' | 'begun' | 'done',
 ): void {
   const status = formatCommand({ verb: 'status', file: getRunAddress({ at, plan, origin }, io.cwd).file })
-  // A 'fetch' run just prepares a host for restic, before the real work of the user's command.
-  // If the user presses Ctrl-C after such a run, suggest repeating that command instead of `runbook status`.
+  // A 'fetch' run only prepares a host for restic.
+  // After Ctrl-C, the user should repeat the original command, not check the status.
   const afterRun = origin.by?.verb === 'fetch' ? {} : { next: [status] }
   const adviceByState = {
     unstarted: { ifLocked: `runbook abandon ${formatRunArgument(at, io.cwd)}` },
@@ -223,10 +225,7 @@ function markEarlierRunsAsReplacedOnHosts(job: LockedRun): readonly JournalRepli
   })
 }
 
-/**
- * Reads the hosts' state again after locking, because it may have changed since planning. Skips the read if the earlier
- * state is recent and cannot have changed.
- */
+/** Reads the hosts' state again after locking, in case it has changed. Reuses the earlier state if that is recent and stable. */
 async function readFactsUnderLock(
   refs: readonly FactRef[],
   { untouched }: LockedHosts,
@@ -264,11 +263,10 @@ async function readFactsUnderLock(
   const plannedKeys = new Set(observed.refs.map(factKey))
   for (const key of recordQueries.map(factKey)) if (!plannedKeys.has(key)) facts.delete(key)
   if (!canReuse) await requireStillFits?.(facts, current.unanswered)
-  // Some hosts store a copy of the last applied configuration.
-  // A resume or rollback has no fresh plan that lists those hosts, so it updates only the hosts that already have a copy.
+  // A resume or rollback does not know which hosts should store the last applied playbook, so it updates only existing copies.
   const readCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)]
-  // A host that was found wiped at planning time must stay marked as wiped. Otherwise the hosts that this run rebuilds would vote
-  // that no configuration was ever stored, and would outvote the last host that still has a copy of it.
+  // Keep treating a wiped host as wiped while this run rebuilds it.
+  // Its lack of a stored playbook must not outvote the last host that still has a copy.
   const currentCopies = readCopies.filter(
     ([host, copy]) => copy || (recording && recording.copies.get(host) !== 'wiped'),
   )
@@ -276,8 +274,8 @@ async function readFactsUnderLock(
 }
 
 /**
- * Returns the cached results of slow queries that timed out during planning, so that they need not time out again after locking.
- * A result is reused only if the step that depends on it repeats the check before it acts.
+ * Returns the queries that timed out during planning, with their cached results, so that we need not wait for them again.
+ * This is safe only if the step that depends on such a query repeats the check before it acts.
  */
 function recallSilences(queries: readonly FactRef[], { steps }: Plan, { facts, memory }: Runtime): Facts {
   const recalled = new Map<string, Json>()
@@ -352,7 +350,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
   return ended
 }
 
-/** Returns the interrupted run that this run was meant to replace, if this run failed before it could start. */
+/** If this run failed before it started, returns the interrupted run that it should have replaced. */
 function findRunLeftUnreplaced({ at: runFolder, continues: idsToReplace }: LockedRun): StoredRun | undefined {
   const hasThisRunStarted = existsSync(runFolder.journal)
   if (hasThisRunStarted) return undefined

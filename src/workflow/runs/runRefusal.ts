@@ -9,8 +9,8 @@ import { mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 
 /**
  * Builds the error for a run that cannot be resumed or rolled back.
- * @param state the run's state, which gives the reason for the error
- * @param stateAfterTryingNewPlan the state after testing whether a new plan would be accepted. It decides the suggested command.
+ * @param state provides the reason for the error
+ * @param stateAfterTryingNewPlan decides which command to suggest. It also considers whether a new plan would be accepted.
  */
 export function createRunRefusal(
   run: StoredRun,
@@ -20,8 +20,8 @@ export function createRunRefusal(
 ): CommandError {
   const address = getRunAddress(run, io.cwd)
   const isEdited = state.is === 'outdated' && state.cause === 'edited'
-  // If the playbook was edited, the run needs a new plan. An ordinary `runbook apply` can make that plan once the run has
-  // released its locks, which it has unless a step may still be running.
+  // After a playbook edit, the run needs a new plan. A plain `runbook apply` can make it only if the hosts are unlocked.
+  // The hosts stay locked while a step may still be running.
   const isReleased = isEdited && !mayHaveStepsStillRunning(run)
   const afterEdit =
     stateAfterTryingNewPlan.is === 'outdated'

@@ -58,7 +58,7 @@ export async function requireNoRunningCommands(
       announceWait(`${sanitizeOutput(wait)}\n`)
       return (await resultWithinTimeout(end, timeoutMs)) !== 'ended'
     } catch (error) {
-      // A dry run's read-only session cannot check the command. That is safe, because a dry run starts no commands.
+      // A dry run is not allowed to check for running commands. Skipping the check is safe, because a dry run starts nothing.
       if (error instanceof ReadOnlyViolation) return false
       const problem = `cannot tell whether ${host} is still running a command of run ${at.id} (${shown}): ${errorMessage(error)}`
       const help = `repeat this command when ${host} answers; nothing was changed`

@@ -70,8 +70,8 @@ export async function settleOpenSteps(
     }
   }
   if (unknown.length > 0) throw createDoubtError(run, unknown, assumed, io)
-  // A group of steps that failed and was cleaned up is normally restarted from its beginning. But unless the user asks for it, do
-  // not repeat its sent HTTP requests, its irreversible steps, or the steps before an irreversible step.
+  // A resume restarts a failed group of steps from its beginning, but keeps the steps that are unsafe to repeat.
+  // These are sent HTTP requests, and everything up to an irreversible step. `--assume` can override this.
   const settled = { ...journal, steps }
   const finished = [
     ...run.plan.steps.filter(step => hasFinishedRequest(step, settled)),
@@ -133,7 +133,10 @@ async function askHowStepEnded(
   return hasBegun ? 'unknown' : 'unfinished'
 }
 
-/** A new run would repeat the items that ran after the copy's end. A plain resume does not, since the host knows their jobs. */
+/**
+ * Builds the error for a loop whose progress is missing from the host's copy of the journal.
+ * A new plan could repeat finished items. A plain resume is safe, because the host remembers which commands it has run.
+ */
 function createUnknownItemsError(run: StoredRun, { title }: Step, io: Io): CommandError {
   const { id, runsDir } = getRunAddress(run, io.cwd)
   const resume = formatCommand({ verb: 'resume', subject: id, flags: { runsDir } })

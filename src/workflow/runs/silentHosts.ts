@@ -7,9 +7,8 @@ import type { StoredRun } from './runFolder.ts'
 import { listHostsToLock } from './runLocked.ts'
 
 /**
- * Lets a rollback continue without the unreachable hosts.
- * Those hosts cannot be locked, so the returned sessions refuse to connect to them, and their undo steps fail.
- * No host is skipped if a command of the original run may still be running, or if all undo steps are on unreachable hosts.
+ * Lets a rollback continue without the unreachable hosts. They cannot be locked, so their undo steps are made to fail.
+ * No host is skipped while the original run may still have commands running, or if all undo steps are on such hosts.
  */
 export async function leaveOutSilentHosts(
   run: StoredRun,

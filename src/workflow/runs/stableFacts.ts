@@ -2,9 +2,8 @@ import { type Fact, factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, Json } from '../../plan/step.ts'
 
 /**
- * True if the facts read from the hosts cannot change by themselves, so that they need not be read again. Facts about a
- * single host count as stable. Facts about a cluster count as stable only if they are empty, which means that no cluster
- * exists.
+ * True if the facts read from the hosts cannot change by themselves, so that they need not be read again.
+ * Only facts about a cluster can change by themselves, so this is true as long as no cluster exists.
  */
 export function canReuseFactsWithoutRereading(
   refs: readonly FactRef[],
@@ -16,7 +15,7 @@ export function canReuseFactsWithoutRereading(
   return isThereNoClusterYet
 }
 
-/** Fact values that mean "absent", such as the swarm state of a host that is in no swarm. */
+/** Values that mean "nothing there", such as the swarm state 'inactive'. */
 const EMPTY_VALUES: readonly unknown[] = [null, false, 0, '', 'inactive', 'none']
 
 function isEmptyValue(value: Json | undefined): boolean {

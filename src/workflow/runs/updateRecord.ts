@@ -39,8 +39,9 @@ import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { listDeadRegistryHostsToPrune } from '../../products/registry/formerMembers.ts'
 
 /**
- * What a run needs in order to update the cluster description that the hosts store. `copies` is what each host had at planning
- * time. `playbookVersion` is the configuration that the run applies, and is omitted if the hosts already store it.
+ * The data with which a run updates the cluster description that the hosts store.
+ * - `copies`: each host's copy at planning time
+ * - `playbookVersion`: the configuration that the run applies. Omitted if the hosts already store it.
  */
 export interface Recording {
   readonly copies: RecordCopies
@@ -92,8 +93,7 @@ export function planRecording(
     at: new Date(io.clock.now()).toISOString(),
     by: `${localUserName()}@${hostname()}`,
     ...source,
-    // If just one host still stores the cluster description and it matches the playbook, treat the playbook as fully applied.
-    // That way, rebuilt hosts get a copy of the description too.
+    // Treat the playbook as fully applied if it matches the last remaining copy on the hosts. Rebuilt hosts then get a copy too.
     isWhole: isWhole || doesSoleCopyMatchPlaybook(copies, cluster.sections),
   }
   const formerMachines = isWhole ? listDeadMachinesToRemove(topology, facts, copies) : []
@@ -101,15 +101,15 @@ export function planRecording(
 }
 
 /**
- * Lists the machines that are no longer in the playbook and that are removed from the cluster while down, by a recovery or by
- * this plan. Such machines still have their old state on disk, and may come back.
+ * Lists the machines that were down when they were removed from the cluster and the playbook.
+ * Such machines still have their old state on disk, and may come back.
  */
 function listDeadMachinesToRemove(topology: Topology, facts: Facts, copies: RecordCopies) {
   const { givenUp = [], applied: { machines = [] } = {} } = findAgreedRecord(copies) ?? {}
   const nodes = findNodesToRemove(topology, facts).flatMap(({ name, alive }) => (alive ? [] : name))
   const names = [...givenUp, ...nodes, ...listDeadRegistryHostsToPrune(topology, facts)]
-  // A repair that was killed may have marked a machine as lost on only one host.
-  // A single host's word is normally not enough, but accept it if the machine is also gone from the playbook.
+  // A killed repair may have marked a machine as lost on only one host.
+  // Trust that host if the playbook has dropped the machine too.
   const noted = listUsableCopies(copies).flatMap(({ former = [] }) => former)
   const isDropped = (machine: Machine): boolean =>
     names.includes(machine.name) || noted.some(old => isSameMachine(old, machine))
@@ -117,8 +117,8 @@ function listDeadMachinesToRemove(topology: Topology, facts: Facts, copies: Reco
 }
 
 /**
- * Predicts which settings will be in effect after a run that skips some steps. Each section of the playbook (such as `ucp`) takes
- * its new settings if the run has a pending step for it, and otherwise keeps its last applied settings.
+ * Predicts which settings will be in effect after a run that skips some steps.
+ * A section of the playbook, such as `ucp`, gets its new settings only if the run has a pending step for that section.
  */
 function forecastSettingsAfterPartialRun(
   settingsByProduct: ClusterSections,

@@ -1,7 +1,7 @@
 /**
- * In plans of runbook 0.3.0, scripts on the host edited the specs of swarm services. Now a query computes the API requests, and
- * the scripts just send them. This file replaces each old script with the current script for the same change.
- * Each operation keeps its index, and therefore its job name, so a resume can attach to a command that the old version started.
+ * Upgrades the scripts that update swarm services in plans from runbook 0.3.0.
+ * The old scripts edited the service specs on the host. The current scripts just send precomputed API requests.
+ * Each operation keeps its index and job name, so that a resume can attach to a command that the old version started.
  */
 import { getProperty } from '../../os/text.ts'
 import type { Command, FactRef, Op, Step, Value } from '../../plan/step.ts'
@@ -26,10 +26,10 @@ interface OldVariables {
 
 const splitNames = (names = ''): readonly string[] => names.split(' ').filter(Boolean)
 
-/** Returns the stack of a service; undefined if its name fits none or several. */
+/** Finds the stack that a service belongs to, by name. Returns undefined unless exactly one stack matches. */
 type FindStack = (service: string) => string | undefined
 
-/** Returns a function that upgrades a list of ops on a host. The old ops name no stacks, so those come from the steps' goals. */
+/** Returns a function that upgrades a host's old operations. They lack stack names, so these are taken from the steps' checks. */
 export function createServiceOpsUpgrader(steps: readonly Step[]) {
   const findStack: FindStack = service => {
     const named = steps
@@ -52,8 +52,8 @@ export function createServiceOpsUpgrader(steps: readonly Step[]) {
 }
 
 /**
- * Replaces the first and last operations in the undo of a stack deployment. The old undo restored the saved service specs
- * unchanged. That dropped any constraint added since to pin a service to a node, so the service could start without its data.
+ * Upgrades the undo of a stack deployment, by replacing its first and last operations.
+ * The old undo could drop a constraint that pins a service to a node, so the service could start without its data.
  */
 function withCurrentStackUndo(ops: readonly Op[], manager: string): readonly Op[] {
   const [first] = ops
@@ -72,8 +72,8 @@ function withCurrentStackUndo(ops: readonly Op[], manager: string): readonly Op[
 
 /**
  * Converts an old stack operation to the current script. Returns undefined to keep the old script, which still works.
- * The old `revert` and `unjam` scripts and a backup's `revive` are kept, because their current versions need additional
- * operations, and adding operations would break the indexes in the journal.
+ * `revert`, `unjam` and a backup's `revive` are not converted.
+ * They would need extra operations, which shift the journal's indexes.
  */
 function upgradeStackOp({ argv, env = {} }: Command, manager: string, findStack: FindStack): Op | undefined {
   const [scriptName, ...args] = argv.slice(3)
@@ -107,8 +107,8 @@ function upgradeStackOp({ argv, env = {} }: Command, manager: string, findStack:
 }
 
 /**
- * Converts an old volume operation to the current script. Returns undefined to keep the old script in two cases: the operation
- * starts a temporary service that loads data, or a service's name could belong to several stacks.
+ * Converts an old volume operation to the current script, or returns undefined to keep the old script.
+ * It is kept if it starts a temporary service to load data, or if a service's stack is ambiguous.
  */
 function upgradeVolumeOp(
   { argv, stdin = '' }: Command,

@@ -1,7 +1,4 @@
-/**
- * `runbook resume --waive` lets a run get past a failing check.
- * It changes nothing but the checks of steps: commands, prompts, quorum rules and rollbacks stay as they were approved.
- */
+/** `runbook resume --waive` lets a run get past a failing check. Everything else in the plan stays as it was approved. */
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -61,8 +58,8 @@ function findDestructiveStepAhead({ steps }: Plan, run: Run): Step | undefined {
 }
 
 /**
- * Returns the plan with the waived checks replaced. The waivers come from the journal, which may have been downloaded from an
- * untrusted host, so they are ignored if a step that may destroy data is still to come.
+ * Returns the plan with the waived checks replaced.
+ * Waivers are ignored while a destructive step remains, because their journal may come from an untrusted host.
  */
 export function withWaivers(job: WaivingRun): Plan {
   const { at, plan, past } = job
@@ -80,9 +77,7 @@ export function withWaivers(job: WaivingRun): Plan {
   return { ...plan, steps: plan.steps.map(step => (isWaivableStep(step) ? withReplacedChecks(step) : step)) }
 }
 
-/**
- * Queries the hosts to find the checks that, if waived, would let a failed step get past its precondition, wait or postcondition.
- */
+/** Queries the hosts to find out which waivers would let a failed step continue. */
 async function listHelpfulWaivers(job: WaivingRun, run: Run): Promise<readonly WaivableCheck[]> {
   const helpful: WaivableCheck[] = []
   for (const step of withWaivers(job).steps.filter(isWaivableStep)) {

@@ -21,7 +21,7 @@ function encodeAltName(name: string): Buffer {
   return encodeDer(0x87, Buffer.from(groups.map(group => group.padStart(4, '0')).join(''), 'hex'))
 }
 
-/** Makes a self-signed certificate (RFC 5280) for host names and addresses. Node can only read certificates. */
+/** Makes a self-signed certificate (RFC 5280) for host names and addresses. Node.js has no API for creating certificates. */
 export function makeUpCertificate(
   names: readonly string[],
   commonName = 'runbook sandbox',

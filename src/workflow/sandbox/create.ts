@@ -33,7 +33,7 @@ export async function copyPlaybook(
   const inventory = getInventory(path)
   const names = new Set([RULES_FILE, ...(await listPlaybookFiles(path, set, inventory))])
   const files = [...names].filter(name => !isAbsolute(name)).map(name => resolve(dirname(path), name))
-  // Keep the layout below the folder that holds all files, so that a path such as ../files stays in the sandbox.
+  // Copy from the common parent folder of all files, so that a path such as ../files stays inside the sandbox.
   let root = dirname(path)
   while (files.some(file => relative(root, file).startsWith('../'))) root = dirname(root)
   mkdirSync(folder, { recursive: true })

@@ -9,7 +9,7 @@ function openSimulatedDatabase(simulation: Simulation, volume: string) {
   return files
 }
 
-/** Writes rows to a volume through its service. They are encoded, since a simulated archive holds ASCII only. */
+/** Writes rows to the simulated database in a volume. The rows are encoded, since a simulated archive can hold only ASCII. */
 export function addRows(simulation: Simulation, volume: string, rows: readonly string[]): void {
   const files = openSimulatedDatabase(simulation, volume)
   for (const row of rows) files[`row-${Object.keys(files).length}`] = encodeURIComponent(row)

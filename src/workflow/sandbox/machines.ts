@@ -9,7 +9,7 @@ import { getMachineKey, type Machine, type SandboxHosts } from './state.ts'
 /** Adds a bare machine for each new address of a playbook. */
 export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: string): void {
   const { simulation, machines } = hosts
-  // A sandbox knows all its networks. Other simulations represent real hosts, on which networks may have been created by hand.
+  // All Docker networks in a sandbox are known. Other simulations stand for real hosts, which may have networks created by hand.
   simulation.shared['knowsAllNetworks'] ??= true
   const bare = createBareSimulation(topology)
   const ids = new Set(Object.values(machines).map(({ id }) => id))
@@ -35,10 +35,7 @@ export function findLastUsedPlaybook(hosts: SandboxHosts, names: readonly string
   return Object.values(hosts.machines).findLast(machine => named.includes(machine))?.playbook
 }
 
-/**
- * If two machines have had the same name, the later one owns it.
- * Spare hosts never take over a name, since only a drill uses them.
- */
+/** Lists one machine per name. The newest machine wins, except that a drill's spare host never displaces a regular machine. */
 function listOwnersOfNames({ machines }: SandboxHosts): readonly Machine[] {
   const all = Object.values(machines)
   const inOrder = [...all.filter(({ isOfCopy }) => isOfCopy), ...all.filter(({ isOfCopy }) => !isOfCopy)]

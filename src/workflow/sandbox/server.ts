@@ -34,7 +34,7 @@ import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
 import { viewFromHost } from '../../simulator/islands.ts'
 
-/** Simulated seconds per real second, at most. */
+/** Maximum number of simulated seconds per real second. */
 const SPEED_FACTOR = 400
 /** Maximum time skipped at once. It limits the harm of wrongly assuming that everything is waiting. */
 const MAX_SKIP_MS = 1_000
@@ -44,7 +44,7 @@ const MAX_SKIP_MS = 1_000
  */
 const TICK_TIMEOUT_MS = 2_000
 const IDLE_END_MS = 15 * 60_000
-/** Time that passes after damage or a repair, so that the members of the cluster have noticed it. */
+/** Simulated time to skip after an outage begins or ends, so that the cluster members notice the change. */
 const SETTLE_MS = 60_000
 
 export type ServerCalls = ReturnType<typeof createHandlers>['calls']
@@ -56,7 +56,7 @@ interface ServerOptions {
 
 type HandlerOptions = ServerOptions & { save: () => void; onCall: () => void; isAsking: () => boolean }
 
-/** Starts to serve a sandbox. `ended` resolves when it is down, deleted, taken over by another server, or long unused. */
+/** Starts a sandbox's server. `ended` resolves when it exits, for example after `runbook sandbox down` or a long idle time. */
 export async function serveSandbox(
   folder: string,
   options: ServerOptions = {},

@@ -28,21 +28,20 @@ interface StateFiles {
     readonly inventory?: string | undefined
     readonly isUp: boolean
   }
-  /** The time that the sandbox has skipped, by which its clock is ahead of the real one. */
+  /** How far the sandbox's clock is ahead of the real clock, because it has skipped idle time. */
   readonly clock: { readonly aheadMs: number }
   readonly hosts: {
     readonly simulation: Simulation
     readonly machines: { [key: string]: Machine }
     /**
-     * The addresses that `runbook sandbox break address` has moved to another machine.
-     * Maps the key for the moved address (see `getMachineKey`) to that machine's key in `machines`.
+     * Addresses that `runbook sandbox break address` has redirected. Maps an address key to the machine that now answers there.
      */
     moved?: { [key: string]: string }
-    /** The playbooks' own commands by step id. Those that cannot be simulated are assumed to work. */
+    /** The steps with user-written commands, by id. A command that cannot be simulated is assumed to succeed. */
     readonly commands: { [id: string]: Step }
-    /** The reference of the password with which the client logs in. */
+    /** The client's login. `secret` is a reference to the password, such as 'env:NAME'. */
     login?: { readonly username: string; readonly secret: string }
-    /** True if the client reaches the registry through balancers that the playbook sets up. */
+    /** True if the client reaches the registry through the playbook's load balancers. */
     isBalanced?: boolean
   }
 }

@@ -72,7 +72,9 @@ export function pinGitSourcesTransitively(
   }
 }
 
-/** Fetches each pinned commit of the playbooks' shared steps whose local files are missing or modified. */
+/**
+ * Downloads the playbooks' shared steps again if their local files are missing or modified. Uses the commits in the lock file.
+ */
 export function restorePinnedCheckouts(folder: string, playbooks: readonly string[], io: Io): readonly Pin[] {
   return pinGitSourcesTransitively(playbooks, source => {
     const pin = loadPinnedCommitsFromLockFile(folder).find(candidate => isSameSource(candidate, source))

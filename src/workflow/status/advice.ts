@@ -33,9 +33,9 @@ import { listWanted } from '../../diagnosis/nextMove.ts'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 
 export interface AdviceContext extends StatusContext {
-  /** True if clients are served and have their data. */
+  /** True if clients can use the cluster, and no data is missing. */
   readonly isServed: boolean
-  /** True if clients are served and all members are well. */
+  /** True if clients are served and all cluster members are healthy. */
   readonly isHealthy: boolean
   readonly isNothingInstalled: boolean
   readonly mayHaveLeftovers?: boolean
@@ -44,7 +44,7 @@ export interface AdviceContext extends StatusContext {
 export interface ClusterAdvice {
   /** The advice, most urgent first. Empty if there is nothing to do. */
   readonly advice: readonly Advice[]
-  /** The recovery procedures that apply to the cluster's state, except for procedures known to have nothing to do. */
+  /** The recovery procedures that could help the cluster in its current state. */
   readonly recipes: readonly RecipeName[]
   /** The errors that would block a repair if the user tried it. */
   readonly refusals: readonly Finding[]
@@ -126,15 +126,14 @@ const isApplyOrConverge = (repair: Repair | undefined): boolean =>
   repair?.verb === 'apply' || repair?.verb === 'converge'
 
 /**
- * Returns a cached function that plans a repair command, to see whether it is worth recommending. It does not recommend `apply`
- * if that would roll out pending playbook edits, nor `converge` (setting up what is missing) on a healthy cluster.
+ * Returns a cached function that plans a repair command, to see whether it is worth recommending.
+ * `apply` is never recommended while the playbook has pending edits, and a healthy cluster needs no `converge`.
  */
 function createCachedRepairForecaster(context: AdviceContext) {
   const { isNothingInstalled, diagnosis } = context
   const hasPendingEdit = diagnosis.edit !== undefined
-  // A cluster that looks healthy may still have replaced machines to remove, which is work for a repair. We recognize that case
-  // by comparing two plans. The repair's plan has pending steps, but the plan of `runbook apply` has nothing to do beyond
-  // deleting those machines' marker files.
+  // A cluster that looks healthy still needs a repair if replaced machines remain to be removed.
+  // The sign is that the repair's plan has work to do, while `runbook apply` would at most delete those machines' marker files.
   const markerDeletions = context.observation.plan.steps.filter(({ kind }) => kind === 'registry.forget')
   const deletesMarker = ({ step }: { step: string }) => markerDeletions.some(({ id }) => id === step)
   const hasOnlyRemovalsLeft = !hasPendingEdit && diagnosis.hasDrift && context.drift.every(deletesMarker)
@@ -190,8 +189,8 @@ async function selectUsefulRemedies(
       const key = JSON.stringify(repair)
       if (triedKeys.has(key) || usefulRepairs.some(earlier => doesRepairCoverOther(earlier, repair))) continue
       triedKeys.add(key)
-      // The cluster is stopped, so the variable values of the deployed stacks are unknown, and this fix could redeploy the stacks
-      // with wrong values. Skip it: the next fix in the list also starts the cluster, but deploys nothing.
+      // Skip a fix that could redeploy the stacks with wrong variable values, which are unknown while the cluster is stopped.
+      // The next fix in the list starts the cluster without deploying anything.
       if (isApplyOrConverge(repair) && diagnosis.isAsleep && areReleasedValuesUnknown(context)) continue
       const { errors, hasWork } = await forecast(repair)
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
@@ -202,8 +201,8 @@ async function selectUsefulRemedies(
     // Stop here, because the later fixes in the list would replace cluster members that may still come back.
     if (remedy.isLast || remedy.alsoGivesUp?.(diagnosis).length) break
   }
-  // If there is a repair that can run now, errors that block other repairs mostly do not matter yet.
-  // The exceptions are errors that block a more urgent `apply`, `converge` or `restore`.
+  // Once some repair can run, hide the errors that block other repairs.
+  // Errors that block `apply`, `converge` or `restore` still show.
   const matters = (repair: Repair) =>
     usefulRepairs.length === 0 || isApplyOrConverge(repair) || repair.verb === 'restore'
   const refusals = refusedRepairs.filter(({ repair }) => matters(repair)).flatMap(({ errors }) => errors)
@@ -221,8 +220,8 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
       say: "see what differs, and choose between the deployed values and the playbook's values",
       ...offerCommands([{ verb: 'plan', file, flags: { without: diagnosis.silent } }]),
     }
-  // A user-defined step may be pending because someone changed the host by hand, or because the playbook was edited.
-  // There is no way to tell which, so advise looking at the plan first.
+  // Advise reviewing the plan first if a user-defined step is pending.
+  // We cannot tell whether the host has drifted or the playbook was edited.
   const mayBeEdit = diagnosis.mayStepsBeEdited === true && !context.isNothingInstalled
   const mustReviewFirst = (prunes: boolean | undefined): boolean =>
     mayBeEdit || (!prunes && (context.isHealthy || isCustomStepDueInService(context)))

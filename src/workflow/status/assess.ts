@@ -46,11 +46,11 @@ export async function assessCluster(
     return judgeDataItem(isMissingFromBackup ? { ...dataItem, inBackup: 'no' } : dataItem, facts, losses)
   })
   const isServed = reachVerdict(services, data, 'well') === 'ok'
-  // An overdue backup does not make the members unhealthy.
+  // Ignore the backup's row here, because an overdue backup does not make the cluster members unhealthy.
   const ofMembers = { ...machines, rows: machines.rows.filter(({ item }) => item !== 'backup') }
   const isHealthy = isServed && getMachineState(ofMembers) === 'ok'
-  // A registry whose hosts have all lost their disks looks as if it had never been installed.
-  // The difference is that the marker files of its members are still in the shared storage.
+  // Distinguish a new registry from one whose hosts were all wiped.
+  // The wiped registry has left marker files in its shared storage.
   const isNothingInstalled =
     machineState === 'absent' && isRegistryYetToBeInstalled(diagnosis.groups.registry)
   const adviceContext = { ...context, isServed, isHealthy, isNothingInstalled, ...options }

@@ -53,12 +53,14 @@ export interface StoreCheck {
   readonly risk?: Finding
 }
 
-/** Maximum number of backups to look for. If none of them is in the store, the older ones count as gone too. */
+/**
+ * Only this many of the newest backups are looked up in the store. If all of them are gone, older backups are assumed gone too.
+ */
 const MAX_CHECKED_SETS = 16
 const FILES_AT_ONCE = 8
 const BUCKET_TIMEOUT_MS = 15_000
 
-/** Checks the store for the backups that the hosts have recorded as verified, until one is found undamaged. */
+/** Checks that the backup store still has an intact backup, among the backups that the hosts remember as verified. */
 export async function checkStore(
   playbook: ValidPlaybook,
   answers: Answers,

@@ -43,8 +43,8 @@ export function adviseRollbackOfRelease(context: StatusContext): Advice | undefi
 }
 
 /**
- * Returns the id of the last run if it failed to deploy a stack. Returns undefined if the playbook has changed since, because the
- * edit may have fixed the problem. That exception does not apply to a run with `--set`, whose values are not in the playbook.
+ * Returns the id of the last run if it failed to deploy a stack, and should be rolled back.
+ * A later playbook edit may have fixed the problem. In that case, only a run that used `--set` is returned.
  */
 function findFailedRunToRollBack({ playbook, io }: StatusContext): string | undefined {
   try {
@@ -61,7 +61,7 @@ function findFailedRunToRollBack({ playbook, io }: StatusContext): string | unde
   }
 }
 
-/** Finds a service that has crashed since a recent, finished release, and that `apply` would not change. */
+/** Finds a service that started to crash after a recent release. Skips services that `runbook apply` might fix. */
 function findServiceCrashingSinceRelease(
   { spec, releases, services }: StackObservation,
   nowMs: number,

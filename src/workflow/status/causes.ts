@@ -23,7 +23,7 @@ import { listDiskProblems } from './runningOut.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { listProblems } from '../../procedures/catalog/status.ts'
 
-/** Lists why the cluster is not well. Of a host's problems, only the first is shown. */
+/** Lists the reasons why the cluster is unhealthy. Only the first problem of each host is included. */
 export async function findCauses(
   context: StatusContext,
   machines: MachineReport,
@@ -72,8 +72,8 @@ export async function findCauses(
 }
 
 /**
- * Chooses the problems that `runbook status` lists as causes. Most errors just repeat a problem that is already listed, so an
- * error is normally included only if it is about lost data or the advice refers to it.
+ * Chooses the problems that `runbook status` lists as causes.
+ * Most errors are left out as duplicates. The exceptions are errors about lost data, and errors that the advice refers to.
  */
 function chooseProblems(
   context: StatusContext,
@@ -122,7 +122,7 @@ function listUnreachableHostProblems({ unreachable, diagnosis }: StatusContext):
   })
 }
 
-/** Takes 'm1 (root@192.0.2.1:22): ' off a message. */
+/** Removes a prefix such as 'm1 (root@192.0.2.1:22): ' from an error message. */
 function dropHostLabel({ message }: Error): string {
   return message.replace(/^\S+ \([^)]*\): /, '')
 }

@@ -13,7 +13,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
     const quiet = { ...io, err: () => undefined }
     const { file } = getRunAddress(run, io.cwd)
     const consult = async () => {
-      // Imported on demand, since only a failed run needs them.
+      // Import these modules lazily, since only a failed run needs them.
       const { inspectCluster } = await import('./observeCluster.ts')
       const { judgeStoppedRun } = await import('../planning/judgeStoppedRun.ts')
       const { reportStatus } = await import('./statusReport.ts')

@@ -7,8 +7,8 @@ import { checkHolds, isObject } from '../../plan/check.ts'
 import { isPartOfProcedure } from '../../plan/only.ts'
 
 /**
- * Lists the steps that are pending because the hosts differ from the playbook. Omits steps that run on every apply, steps that
- * are merely triggered by another step, and steps whose change a later step reverts.
+ * Lists the steps that are pending because the hosts differ from the playbook.
+ * Steps that are pending for another reason are omitted, such as steps that run on every apply.
  */
 export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>): StatusReport['drift'] {
   const stepsById = new Map(plan.steps.map(step => [step.id, step]))
@@ -24,7 +24,7 @@ export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>):
   })
 }
 
-/** If the registry does not answer, it is unknown whether an image tag has moved. That alone does not count as drift. */
+/** True if a step may be pending just because an image tag could not be looked up in its registry. That is not drift. */
 function lacksOnlyImageLookup({ goal }: Step, facts: Facts): boolean {
   const unmet = goal.filter(check => !checkHolds(check, facts))
   return unmet.length > 0 && unmet.every(({ fact }) => isFact(fact, 'stack.images'))
@@ -48,8 +48,8 @@ function identifyTarget({ kind, host, goal: [check] }: Step): string {
 }
 
 /**
- * A playbook may change the same thing twice, for example stop a service and later start it. Lists all steps of such a series if
- * the host already matches the last step, because the earlier steps then do not indicate drift.
+ * Lists the steps that look pending only because a later step reverts them, such as stopping a service that is started again.
+ * These steps are not drift, as long as the host matches the later step.
  */
 function listTemporaryEdits(steps: readonly Step[], facts: Facts): ReadonlySet<string> {
   const targeted = steps.filter(step => identifyTarget(step) !== '')

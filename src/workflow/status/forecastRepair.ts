@@ -43,7 +43,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
   const { topology } = playbook
   const { source } = findLossToRepairFirst(losses) ?? {}
   const isRestore = repair.verb === 'restore'
-  // The backup's name is unsafe. Advise the restore anyway, since its error tells the user to rename the backup.
+  // Advise the restore even though the backup's name is invalid. The restore's error tells the user how to rename the backup.
   if (isRestore && source?.set && !isSetName(source.name)) return WORTH_ADVISING
   const restoreSource =
     isRestore && topology.backup && source?.set && describeRestoreSource(topology.backup, source, source.set)
@@ -56,14 +56,14 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
   const version = {
     ...playbook,
     ...(repair.verb === 'apply' && repair.prune && { topology: { ...topology, prune: repair.prune } }),
-    // Restores and backups decide for themselves which unreachable hosts they can skip, so pass them no hosts to exclude.
+    // Exclude no hosts for a restore or backup. These commands decide for themselves which unreachable hosts they can skip.
     without: command.optionalHosts ? silent : [],
   }
   const planned = await planFor(command, lookOnConnection(version, connection, io, observation))
   const { plan, facts, findings } = planned.hosts.observation
   // Planning has read more from the hosts, so check again whether the recovery procedure applies.
   if (recipe && !doesRecipeFit(recipe, { topology, facts, lost: silent })) return NOT_WORTH_ADVISING
-  // A backup would cost the degraded swarm its quorum, so the missing manager must be repaired first.
+  // Do not advise a backup that would cost the swarm its quorum. The missing manager must be repaired first.
   const costsQuorum =
     context.diagnosis.swarm !== 'healthy' && findings.some(finding => means(finding, 'backupCostsQuorum'))
   if (costsQuorum && repair.verb === 'backup create') return NOT_WORTH_ADVISING
@@ -102,11 +102,11 @@ function needsUnreachableHost({ plan, refs: queries, unreachable }: Observation)
 
 /** Decides whether an `apply` plan has real work. Only differences from the playbook count, not steps that run every time. */
 function assessDrift(planned: Observation, isAnyHostSilent: boolean): RepairForecast {
-  // If it is unknown whether a step is already done, count it as pending, unless an unreachable host may be the reason.
+  // Count steps with an unknown state as pending only if all hosts are reachable.
   const drift = listDrift(planned).filter(({ will }) => will === 'run' || !isAnyHostSilent)
   const dueSteps = planned.plan.steps.filter(({ id }) => drift.some(({ step }) => step === id))
-  // Two kinds of steps do not count as repair work: saving a member's cluster id, which works only once the member is healthy,
-  // and waiting for tasks while a host is unreachable.
+  // Ignore steps that cannot repair anything. Saving a member's cluster id needs the member to be healthy already.
+  // Waiting for tasks does not help while a host is unreachable.
   const isWork = (step: Step) => step.kind !== 'service.note' && !(isAnyHostSilent && isWaitOnlyStep(step))
   const hasWork = dueSteps.some(isWork)
   const onlyAwaitsTasks = hasWork && dueSteps.every(({ kind }) => kind === 'stack.wait')

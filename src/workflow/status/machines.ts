@@ -21,7 +21,7 @@ export function toReportedFinding({ code, severity, message, help, host }: Findi
 }
 
 /**
- * The hosts do not store the last applied value of these playbook keys. Maps each key to the status row that checks its value.
+ * Maps a playbook key to the row of `runbook status` that checks it. Lists the keys whose applied value the hosts do not store.
  */
 const ROW_OF_KEY: { readonly [key: string]: string } = {
   storage: 'storage',
@@ -37,8 +37,8 @@ export function describeMachines(context: StatusContext): MachineReport {
   const { groups } = context.diagnosis
   const health = listProductHealth(topology, facts, groups)
   const support = reportSupportDates(topology, health, nowMs)
-  // Some playbook keys may have been edited but not applied yet. A host is not unhealthy for lacking such an edit, so show the
-  // status rows for those keys as ok. Errors that would merely block the edit become warnings.
+  // A host is not unhealthy just because a playbook edit has not been applied yet.
+  // So show the status rows of the edited keys as ok, and turn errors about the edit into warnings.
   const unmetKeys = playbook.baseline?.unavoidableEditKeys ?? []
   const report: MachineReport = {
     name: topology.name,

@@ -112,8 +112,8 @@ export async function observeCluster(
   const baseline = await chooseBaseline(written, asWritten, connection, io)
   const ofBaseline =
     baseline.topology === written.topology ? asWritten : await observeAgain(baseline, connection, io)
-  // The backup of a lost cluster may match the playbook file but not the last applied configuration. That happens when the only
-  // stored copy of that configuration is on a former manager. Use the playbook file then, as `runbook restore` does.
+  // Use the current playbook if only that version fits the backup of a lost cluster, as `runbook restore` does.
+  // This happens when the last applied playbook was read from a former manager.
   const fitsOnlyPlaybook =
     isClusterLostWithWayBack(ofBaseline, 'explain') && isClusterLostWithWayBack(asWritten, 'set')
   const [playbook, observation] = fitsOnlyPlaybook ? [written, asWritten] : [baseline, ofBaseline]
@@ -136,8 +136,8 @@ export async function observeCluster(
   const restorable = findLossToRepairFirst(losses)
   const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()
   const isInstalling = record?.begun !== undefined && !record.applied
-  // Check whether a pending edit, such as a new registry secret, keeps new registry hosts from joining. Use the plan for the last
-  // applied configuration, because the edited playbook's plan does not query hosts that the edit has dropped.
+  // Check whether a pending edit, such as a new registry secret, keeps new registry hosts from joining.
+  // This needs the facts for the last applied playbook, which also cover the hosts that the edit has removed.
   const hasClash =
     observation !== asWritten && listEditsThatBlockNewRegistryHosts(topology, observation.facts).length > 0
   const disks = listDisks(playbook, facts, io)
@@ -162,8 +162,8 @@ export async function observeCluster(
     },
   )
   const drift = listDrift(asWritten)
-  // Warn about queries that got no answer, except for two kinds that cannot affect the cluster's health: the queries of
-  // user-defined steps, which just detect drift, and the check whether a restored copy is isolated from the original cluster.
+  // Warn about unanswered queries, unless they cannot affect the cluster's health.
+  // That excludes the drift checks of user-defined steps, and the isolation check of a restored copy.
   const unchecked = warnOfUnansweredQueries(
     observed.unanswered.filter(({ fact }) => !fact.startsWith('step.') && fact !== cutOffFact.name),
   )
@@ -184,10 +184,7 @@ export async function observeCluster(
   }
 }
 
-/**
- * True if the whole cluster is lost and the advised way back is of the given kind: 'set' means restoring a backup, and 'explain'
- * means manual work.
- */
+/** True if the whole cluster is lost and can be recovered in the given way: 'set' (restore a backup) or 'explain' (by hand). */
 function isClusterLostWithWayBack({ losses = [] }: Observation, kind: 'set' | 'explain'): boolean {
   return losses.some(({ data }) => data.is === 'lost' && data.part === 'cluster' && kind in data.wayBack)
 }

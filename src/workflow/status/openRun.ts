@@ -8,8 +8,8 @@ import { listOpenApplies } from '../runs/openApplies.ts'
 import { replayJournal } from '../runs/openCommands.ts'
 
 /**
- * Adds advice on a run of this machine that waits for an answer, or that has left a procedure half done.
- * Such a run has released its locks, and the hosts look healthy, so nothing else in the report shows it.
+ * Reminds the user of a local run that is waiting for an answer, or that has left a one-off procedure half done.
+ * Nothing else in the report shows such a run, because it holds no locks and the hosts look healthy.
  */
 export async function withAdviceOnOpenRun(
   report: StatusReport,

@@ -3,8 +3,8 @@ import { listUndecidedVariables } from '../../procedures/apply/stacks/preservedV
 import type { StatusContext } from './observeCluster.ts'
 
 /**
- * True if a stack variable was overridden at deployment, and it is unclear whether that value or the playbook's value is newer.
- * `runbook apply` then makes the user choose, whereas `runbook status` assumes the deployed value.
+ * True if a stack was deployed with another variable value than the playbook has, and we cannot tell which value is newer.
+ * `runbook apply` then makes the user choose. `runbook status` assumes the deployed value.
  */
 export function hasUndecidedValues({ playbook, observation }: StatusContext): boolean {
   return observeStacks(playbook.topology, observation.facts).some(

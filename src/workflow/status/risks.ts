@@ -30,12 +30,11 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
     problem: sanitizeOutput(`${message} (${code})`),
     hosts: [],
   }))
-  // If the cluster has a fault for which there is no advice, the output ends by saying so.
-  // Adding advice on risks would hide that message, so add none.
+  // Add no advice on risks if a fault has no known fix. It would hide the final message that says so.
   const isFaultUnadvised = verdict !== 'ok' && advice.length === 0
   const position = advice.findIndex(one => verdict === 'ok' || shouldFollowEdit(one))
   const hasRefusal = findings.some(({ severity, isRisk }) => severity === 'error' && !isRisk)
-  // While a host is unreachable or needs repair, `runbook apply` may be refused, so do not offer it as the fix for a risk.
+  // Do not suggest `runbook apply` while a host is unreachable or needs repair, because the command may be refused.
   const needsRepairFirst = Object.keys(report.unreachable).length > 0 || advice.some(one => one.isRepair)
   const riskAdvice = adviseOnRisks(risks, playbook.file, hasRefusal || needsRepairFirst)
   return {
@@ -52,8 +51,7 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
 }
 
 /**
- * True if this advice should be listed after the advice on risks.
- * An open risk blocks `runbook plan` and `runbook apply`, and may make the next backup worse.
+ * True if risks should be fixed before following this advice. A risk blocks `plan` and `apply`, and may spoil the next backup.
  */
 function shouldFollowEdit({ next }: Advice): boolean {
   return next.some(command => /^runbook (plan|apply|backup create)\b/.test(command))

@@ -1,4 +1,4 @@
-/** Certificates that expire and disks that fill up: problems that arise although nobody changes anything. */
+/** Checks for expiring certificates and for disks that are filling up. */
 import { statfsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Io } from '../../adapters/terminal/io.ts'

@@ -93,8 +93,8 @@ export async function reportAssessment(
 }
 
 /**
- * While the playbook has unapplied edits, lists the differences on the hosts that those edits do not explain. It compares the
- * hosts with the last applied configuration, which works only if that configuration contains no part of the edits.
+ * Lists the drift that pending playbook edits do not explain, by comparing the hosts with the last applied playbook.
+ * Returns nothing if the edits cannot be separated from that playbook.
  */
 function reportDriftNotCausedByPlaybookEdit({ playbook, observation }: StatusContext) {
   if (!canTellDriftFromEdit(playbook)) return {}

@@ -35,8 +35,8 @@ export function reportSupportDates(
     if (section === undefined) continue
     const ends = versions.map(version => findEndOfSupport(section, version, topology.support))
     for (const end of new Map(ends.map(entry => [entry.line, entry])).values()) {
-      // Skip Docker on a cluster without UCP: it may be the community edition, which has no end-of-support dates. If the
-      // playbook sets its own date for Docker, report that date anyway.
+      // Without UCP, Docker may be the community edition, which has no end of support.
+      // Report a date only if the playbook sets one.
       const hasOverride = topology.support?.some(
         override => override.product === section && override.line === end.line,
       )

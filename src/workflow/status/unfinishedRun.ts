@@ -38,11 +38,11 @@ interface RunContext extends StoppedRunContext {
   readonly isHealthy: boolean
   /** True if the cluster does not work until a recovery has run. */
   readonly isLost: boolean
-  /** Returns the advice that would be given if no run held the hosts. */
+  /** Returns the advice for the cluster as if no run had the hosts locked. */
   readonly adviseWithoutRun: () => Promise<readonly Advice[]>
 }
 
-/** A run that still has the hosts locked. Until it ends, all other changes are refused, even if `advice` suggests no command. */
+/** A run that still has the hosts locked. It blocks all other changes until it ends. */
 interface UnfinishedRun {
   readonly advice: readonly Advice[]
   readonly report: NonNullable<StatusReport['run']>
@@ -105,7 +105,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
       ...(isGivenUp && { isRepair: true }),
     },
   ]
-  // Abandoning the run comes second, so that a script which runs the first advised command does not do it.
+  // Put this advice second, so that a script that follows the first advice never abandons the run.
   if (mayGoOnWithoutHosts)
     advice.push({
       say: 'close the unfinished run, and repair the cluster',
@@ -129,12 +129,9 @@ function adviseOnWaitingRun(
 
 interface Judged {
   readonly state: RunState
-  /**
-   * True if `runbook repair` may end this run even though it could still be resumed.
-   * Undefined if the run's journal is unavailable.
-   */
+  /** True if `runbook repair` is allowed to end this resumable run. Undefined if the run's journal is unavailable. */
   readonly mayBeClosed?: boolean
-  /** True if the run is waiting for an unreachable host, and should then be replaced by `runbook repair` instead of resumed. */
+  /** True if the run should not be resumed once its unreachable host is back, because `runbook repair` should take over. */
   readonly isOldPlanUnwanted?: boolean
 }
 
@@ -174,12 +171,13 @@ async function isRecoveryDue({ isLost, adviseWithoutRun }: RunContext): Promise<
 }
 
 /**
- * True if resuming a `runbook apply` would roll out changes, such as a playbook edit, onto a cluster that has unrelated damage.
+ * True if the cluster should be repaired before this `runbook apply` is resumed.
+ * Resuming would roll out changes, such as a playbook edit, onto a cluster that has unrelated damage.
  */
 function wouldCarryEditIntoDamage(run: StoredRun, state: RunState, context: RunContext): boolean {
   const { diagnosis, playbook, observation, isHealthy } = context
-  // Resuming differs from repairing if the playbook was edited, or if a dead machine was replaced: `runbook apply` would set up
-  // the new host without knowing about the machine that it replaces.
+  // Resuming is as good as repairing, except after a playbook edit or the replacement of a dead machine.
+  // `runbook apply` would set up the new host without knowing which machine it replaces.
   const differsFromRepair = diagnosis.edit ?? (diagnosis.mayStepsBeEdited || takeInSuccessors.when(diagnosis))
   if (isHealthy || !differsFromRepair) return false
   const { steps } = replayJournal(run)
@@ -192,16 +190,15 @@ function wouldCarryEditIntoDamage(run: StoredRun, state: RunState, context: RunC
 
 async function canRepairWithoutEdit(state: RunState, context: RunContext): Promise<boolean> {
   if (context.diagnosis.isStorageAway) return true
-  // DTR trusts only one CA. If a change of UCP's certificates has reached just some of the managers, no repair can work until
-  // that change is finished.
+  // A half-finished change of UCP's certificates must be completed before any repair, because DTR trusts only one CA.
   if (context.playbook.baseline?.unavoidableEditKeys?.includes('ucp.certificates')) return false
   const stages = (await context.adviseWithoutRun()).filter(({ isRepair }) => isRepair)
   return stages.some(({ givesUp }) => state.is !== 'waiting' || !givesUp)
 }
 
 /**
- * Advises resuming the playbook's last `runbook apply` if the user stopped it before it finished.
- * Such a run has released its host locks, so it can be found only in the local runs folder.
+ * Advises resuming the last `runbook apply` if the user stopped it early.
+ * Such a run holds no host locks, so it can be found only in the local runs folder.
  */
 export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Promise<Advice | undefined> {
   try {
@@ -280,8 +277,7 @@ async function judgeRunFromHost(host: string, context: RunContext, io: Io): Prom
   if (!(fetched instanceof CommandError))
     return await judgeRunThatHoldsHosts(loadRun(folder.path, fetched.id), context, io)
   const silentHosts = [...context.observation.unreachable.keys()]
-  // The run's journal was not found, but an unreachable host may have it.
-  // Normally we would wait for that host, but not if the cluster is down and needs a recovery.
+  // An unreachable host may have the run's missing journal. Wait for that host, unless the cluster is down and needs a recovery.
   const mustGoOn = silentHosts.length > 0 && (await isRecoveryDue(context))
   return { state: judgeRun({ withoutCopy: fetched.message, silentHosts: mustGoOn ? [] : silentHosts }) }
 }

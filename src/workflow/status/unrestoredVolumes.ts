@@ -14,8 +14,8 @@ import { nameVolumeData } from '../../products/volumes/declared.ts'
 import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 
 /**
- * After a swarm is reinstalled, its volumes start out empty. If a backup of the previous swarm has data for such a volume, this
- * returns advice on restoring it. The advice stops once the new swarm has its first backup.
+ * Advises restoring the volumes that are empty because their swarm was reinstalled, if a backup has their data.
+ * The advice stops once the new swarm has its first backup.
  */
 export async function adviseOnUnrestoredVolumes(
   playbook: ValidPlaybook,

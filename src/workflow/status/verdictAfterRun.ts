@@ -8,7 +8,9 @@ import type { ValidPlaybook } from '../observe/load.ts'
 
 const MAX_NAMES_IN_VERDICT = 3
 const NOTICE_AFTER_MS = 2000
-/** Timeout for reading the verdict. Meanwhile the run still locks its hosts, and has not printed why it ended. */
+/**
+ * Timeout for the health check after a failed run. It is short, because the hosts stay locked and the summary waits meanwhile.
+ */
 const GIVE_UP_AFTER_MS = 20_000
 
 /** Returns the first line of `status` after a run has ended early, or undefined if that fails, takes long or is interrupted. */
