@@ -56,7 +56,7 @@ export const backupCommand: CommandEntry = {
       ...onPlaybook,
       usage: 'fetch <file>',
       description:
-        'Copy the backups from the restic repository into `backup.to`, for example on a new controller',
+        'Copy the backups from the restic repository into `backup.to`, for example after moving runbook to a new machine',
       flags: ['backup', ...planFlags],
       fixedArgs: { what: 'fetch' },
     }),
@@ -92,7 +92,7 @@ export const restoreCommand = defineCommand({
   flagOverrides: {
     backup: {
       describe:
-        'The name of the backup; defaults to the newest complete backup in which the required data is neither marked as suspect nor damaged. If all later backups are marked or damaged, a full restore takes each volume from the newest backup with an intact copy of it',
+        'The name of the backup; defaults to the newest complete backup whose required data is intact, meaning neither suspect nor damaged. A full restore may take a volume from a later backup, if that backup has an intact copy of the volume',
     },
     from: {
       describe:

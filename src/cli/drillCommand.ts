@@ -29,7 +29,7 @@ export const drillCommand = defineCommand({
       flagOverrides: {
         yes: {
           describe:
-            "Start without confirmation, and agree to the drill's recovery. On real hosts, a decision is still prompted for if the recovery may lose data, or if the drill names who decides",
+            'Start the drill and its recovery without confirmation. On real hosts, runbook still prompts if the recovery may lose data, or if the drill names a person who must decide',
         },
       },
       requiredArguments: 'a drill',

@@ -44,7 +44,9 @@ export const flags = {
   ),
   from: stringFlag('With --offline: plan from a snapshot saved by `runbook inspect`'),
   after: stringFlag('With --offline or --rehearse: assume that this playbook has already been applied'),
-  rehearse: booleanFlag('Also run the plan on simulated hosts, injecting each kind of failure at each call'),
+  rehearse: booleanFlag(
+    'Also run the plan on simulated hosts, injecting each kind of failure at each remote call',
+  ),
   faults: {
     describe: 'Maximum number of failures to inject, or 0 for all; defaults to 400 (40 for a drill)',
     type: 'number',
@@ -65,7 +67,7 @@ export const flags = {
   previous: stringFlag('The saved plan of the previous push'),
   base: stringFlag("The base branch's saved plan, to separate existing drift from the change"),
   'fail-on': {
-    describe: 'What in a plan makes the status check fail; errors always do',
+    describe: 'Also fail the status check if the plan has this kind of step; errors always fail it',
     choices: ['error', 'irreversible', 'interrupts', 'changes'],
     default: 'error',
   },
@@ -110,7 +112,7 @@ export const flags = {
   stack: stringFlag('The name of the stack in the playbook'),
   'dry-run': booleanFlag('Show the plan without running it'),
   environments: booleanFlag(
-    'List its environments instead, one per line: each playbook that extends the same base, or the playbook, a tab and an inventory',
+    'List the environments, one per line. A line is either a playbook with the same base, or a playbook and an inventory separated by a tab',
   ),
   locked: booleanFlag('Fetch only the commits pinned in runbook.lock'),
   inventory: {
@@ -136,7 +138,7 @@ export const flags = {
     type: 'number',
     default: 10,
   },
-  'one-by-one': booleanFlag('Send steps to a host one at a time, instead of as sequences'),
+  'one-by-one': booleanFlag('Send steps to a host one at a time, not in batches'),
   'runs-dir': { ...stringFlag('The folder where runs are stored'), default: RUNS_DIR },
   'lock-timeout': {
     ...stringFlag('How long to wait for hosts that another run has locked (90s, 10m)'),
@@ -224,13 +226,15 @@ export const flags = {
   ca: stringFlag("A PEM file with the CA certificates to trust for the URL and the registries' buckets"),
   'keep-name': booleanFlag("Keep DTR's host name for clients, and point it to the new registry"),
   'quiet-time': stringFlag(
-    'If the source registry stays writable, stop copying after this long without a push; defaults to 60s',
+    'Stop copying once the source registry has received no push for this long. Applies if that registry stays writable; defaults to 60s',
   ),
   quick: booleanFlag('Skip tags that have not changed in the source since the last recorded copy'),
   'prefer-old': listFlag(
-    "If it is unknown where these tags were pushed last, keep the old registry's image (team/app:prod,'ops/*')",
+    "If these tags differ and runbook cannot tell which is newer, keep the old registry's image (team/app:prod,'ops/*')",
   ),
-  'prefer-new': listFlag("If it is unknown where these tags were pushed last, keep the new registry's image"),
+  'prefer-new': listFlag(
+    "If these tags differ and runbook cannot tell which is newer, keep the new registry's image",
+  ),
   'allow-public': listFlag(
     "Copy these private repositories even though they would be public in the target registry ('library/*')",
   ),

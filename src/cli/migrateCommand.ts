@@ -21,7 +21,7 @@ const onDtr = {
     },
     only: {
       describe:
-        "Copy only these repositories or images (team/app,'ops/*',team/web@sha256:…); names without * also work if the registry cannot list its repositories",
+        "Copy only these repositories or images (team/app,'ops/*',team/web@sha256:…). If the registry cannot list its repositories, use names without *",
     },
     out: { describe: 'With --to: write a playbook that moves the workloads to the new registry' },
     'dry-run': { describe: 'Show what would be copied or changed, without doing it' },

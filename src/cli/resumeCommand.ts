@@ -35,7 +35,7 @@ export const resumeCommand = defineCommand({
     },
     'approvals-from': {
       describe:
-        'Git branch whose approval rules a new plan must meet, besides those that the run began under',
+        'A new plan must also meet the approval rules in this Git branch. The original rules of the run still apply',
     },
     reason: { describe: 'With --waive: the reason for skipping the check, which is recorded in the journal' },
   },

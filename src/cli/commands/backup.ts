@@ -124,7 +124,9 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
     const dead =
       isNew && findDeadBackupSafeToTakeOver(error, playbook.topology, resolve(io.cwd, args.runsDir))
     if (!dead || !BACKUP_NAME.test(dead.set)) throw error
-    io.err(`run ${dead.run} has died, but left no service stopped; this backup replaces it\n`)
+    io.err(
+      `the earlier backup run ${dead.run} has died, but left no service stopped; starting a new backup in its place\n`,
+    )
     // Delete the partial uploads of the killed backup first, because the backup store may not have room for both backups.
     if (!args.dryRun)
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
@@ -247,7 +249,9 @@ async function printBackupSets(
   const isPartial = mayStoreLackSets(playbook.topology, backupSets, io.clock.now())
   if (isPartial) {
     const fetch = formatCommand({ verb: 'backup fetch', file: args.file })
-    io.err(`the restic repository may have backups that are not in ${location}; \`${fetch}\` fetches them\n`)
+    io.err(
+      `the restic repository may have backups that are not in ${location}; to fetch them, run \`${fetch}\`\n`,
+    )
   }
   const ownNames = backupSets
     .filter(({ set }) => isBackupOf(playbook.topology, set, 'name'))

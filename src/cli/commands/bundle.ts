@@ -60,7 +60,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   for (const { git, version } of pins) io.out(`${displayPath}: steps ${version} of ${git}\n`)
   if (!hasInstallers) {
     io.err(
-      `copy ${displayPath} and ${LOCK_FILE} beside the playbook, where the folder must be named '${configuredFolder ?? 'bundle'}'\n`,
+      `copy ${displayPath} and ${LOCK_FILE} into the playbook's folder; the copy of the bundle must be named '${configuredFolder ?? 'bundle'}'\n`,
     )
     return exits.ok
   }
@@ -80,7 +80,7 @@ export async function bundle(args: BundleArgs, io: Io): Promise<number> {
   const { install, version } = topology.docker
   if (install && !packages.some(({ engine }) => engine === version))
     io.err(
-      `the bundle has no packages of Docker Engine ${version}. If a host needs them, put them and their dependencies into ${displayPath}/engine-${version}, and run this again\n`,
+      `the bundle has no packages of Docker Engine ${version}. If a host needs them, put them and their dependencies into ${displayPath}/engine-${version}, and run this command again\n`,
     )
   await uploadToBucket?.([...archives, ...packages], folder)
   const stepsFolder = pins.length === 0 ? '' : ` and ${join(displayPath, BUNDLED_CHECKOUTS_FOLDER)}`

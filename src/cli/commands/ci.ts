@@ -119,7 +119,7 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
     io.err(`the comment at ${forge.name} is already up to date\n`)
   else if (existingComment === undefined) await postCommentWithoutDuplicate(forge, marker, body)
   else await forge.update(existingComment, body)
-  io.err(`${existingComment === undefined ? 'commented' : 'comment kept up to date'} at ${forge.name}\n`)
+  io.err(`${existingComment === undefined ? 'commented' : 'updated the comment'} at ${forge.name}\n`)
   const approval = readApprovalLine(body)
   if (approval?.digest === saved.digest && approval.commit !== undefined)
     await upsertWarningsComment(forge, saved, approval.commit)

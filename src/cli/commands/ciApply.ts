@@ -148,5 +148,5 @@ async function prepareToContinue(
   const required = findRequiredApprovals({ ...args, plan: args.out }, args.file, io)
   if (required) await requireReviewsOrSignatures(required, args.file, saved, io)
   storeDerivedRun(resolve(io.cwd, args.runsDir), playbook, copy, saved, args.approvalsFrom)
-  io.err(`continuing run ${copy.id}, whose plan comes from this commit\n`)
+  io.err(`continuing run ${copy.id}, which an earlier job started for this commit\n`)
 }

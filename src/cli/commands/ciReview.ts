@@ -36,7 +36,7 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
   // the results that the job for a newer push has posted.
   if (pull === undefined || pull.isMerged) {
     io.err(
-      `nothing to review: commit ${head.slice(0, 12)} is not the last push of an open pull request into ${target.name}\n`,
+      `nothing to review: commit ${head.slice(0, 12)} is not the latest commit of an open pull request into ${target.name}\n`,
     )
     return exits.ok
   }

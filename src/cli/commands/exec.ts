@@ -111,7 +111,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     printResults(results, line, runtime, args.json, io)
     if (wasMeantForShell(command, results))
       io.err(
-        `exec starts no shell, so it took the whole line for a program's name; write: -- sh -c ${line}\n`,
+        `exec does not use a shell, so it treated the whole line as a program name; to use a shell, write: -- sh -c ${line}\n`,
       )
     const audited = task ? `${args.where}: ${line}` : line
     await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: audited }, io)

@@ -50,7 +50,7 @@ function printLocalHistory(runsDir: string, json: boolean, io: Io): number {
   })
   if (runs.length === 0)
     io.err(
-      `there are no runs in ${relative(io.cwd, runsDir) || '.'}; \`runbook history FILE\` lists those that the hosts have recorded\n`,
+      `there are no runs in ${relative(io.cwd, runsDir) || '.'}; \`runbook history FILE\` lists the runs that are recorded on the hosts\n`,
     )
   const lines = json ? runs.map(run => JSON.stringify(run)) : alignColumns(runs.map(formatRunColumns))
   io.out(lines.map(line => `${line}\n`).join(''))

@@ -28,12 +28,14 @@ export async function printReleases(
     const query = releasesQuery(stack, manager)
     const releases = lookUpAnswer(query, (await readFactsFromHosts([query], runtime, sessions)).facts)
     if (!releases) continue
-    if (releases.length === 0) io.err(`the swarm keeps no release of stack ${stack}\n`)
+    if (releases.length === 0) io.err(`the swarm has no stored release of stack ${stack}\n`)
     for (const release of releases.toReversed())
       io.out(json ? `${JSON.stringify({ stack, ...release })}\n` : formatRelease(stack, release))
     return exits.ok
   }
-  io.err(`the releases of stack ${stack} could not be read: no manager with a leader answered\n`)
+  io.err(
+    `the releases of stack ${stack} could not be read: no manager answered, or the swarm has no leader\n`,
+  )
   return exits.unreachable
 }
 

@@ -55,7 +55,8 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   await using connection = await openHostSessions(topology, folder, io, undefined, 'look')
   const { runtime, sessions } = connection
   const unread = await maskPlaybookSecretsAndListUnmasked(topology, runtime)
-  if (unread.length > 0) io.err(`not read, and so not masked: ${unread.join(', ')}\n`)
+  if (unread.length > 0)
+    io.err(`these secrets were not read, so the logs may show them unmasked: ${unread.join(', ')}\n`)
 
   const stop = new AbortController()
   const abort = (): void => stop.abort()
@@ -133,7 +134,7 @@ function createPrinter(json: boolean, redact: Redact, io: Io) {
     add(host: HostName, { lines, problems }: LogBatch): void {
       waiting = [...waiting, ...lines]
       const text = problems.map(problem => `${host} ! ${toSafeText(problem)}\n`).join('')
-      if (text !== (problemsByHost.get(host) ?? '')) io.err(text || `${host} ! answers again\n`)
+      if (text !== (problemsByHost.get(host) ?? '')) io.err(text || `${host} ! its logs can be read again\n`)
       problemsByHost.set(host, text)
     },
     flush(): void {

@@ -64,7 +64,7 @@ export async function createOneOffService(
     },
     async remove(io: Io): Promise<void> {
       if (!(await callService('rm').catch(() => '')))
-        io.err(`to remove the one-off task: docker service rm ${name}\n`)
+        io.err(`the one-off task could not be removed; run: docker service rm ${name}\n`)
     },
   }
 }

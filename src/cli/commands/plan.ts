@@ -88,7 +88,7 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
   show(await renderPlan(shown, args.format, io.outStyle, { ...renderOptions, refusesErrors: true }))
   if (args.out !== undefined && !args.out.endsWith('.json'))
     io.err(
-      `${args.out} is the saved plan, which is always JSON; \`runbook show PLAN --format html -o page.html\` writes a file in another format\n`,
+      `${args.out} is a saved plan, and so always JSON; for another format, run \`runbook show PLAN --format html -o page.html\`\n`,
     )
   if (args.format === 'text' && saved.edit !== undefined) io.err(`${escapeToOneLine(saved.edit)}\n`)
   if (saved.level === 'snapshot' && saved.seen !== undefined)

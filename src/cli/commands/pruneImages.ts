@@ -89,7 +89,7 @@ async function warnOfRuns(hosts: readonly HostName[], { sessions }: Connection, 
   const lease = leases.find(({ state }) => state === 'held' || state === 'interrupted')
   if (lease === undefined) return
   io.err(
-    `warning: ${formatLease(lease)}\nIf that run deploys a release, its new images may be listed as unused.\n`,
+    `warning: ${formatLease(lease)}\nIf that run is deploying a stack, its new images may be mistaken for unused images.\n`,
   )
 }
 

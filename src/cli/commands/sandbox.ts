@@ -45,7 +45,9 @@ export async function sandboxUp(
   if (found === undefined || settings === undefined) await createSandbox(found, args, io)
   else {
     if (args.file !== undefined || args.bare)
-      io.err(`${found} exists, and keeps its hosts and its ${settings.playbook}; delete it to start over\n`)
+      io.err(
+        `the sandbox ${found} already exists, so its hosts and its ${settings.playbook} are reused; delete the folder to start over\n`,
+      )
     writeState(found, 'settings', { ...settings, isUp: true })
   }
   const sandbox = openSandbox(io)

@@ -44,7 +44,7 @@ export async function page(args: PageArgs, io: Io): Promise<number> {
   const link = readTeamSettings(io.env['RUNBOOK_APPROVALS_FROM'] || 'HEAD', io)?.link
   const server = await servePage(port, link, render, io.err)
   io.err(
-    `the page is at http://127.0.0.1:${(server.address() as AddressInfo).port}/ and has no login; Ctrl-C ends it\n`,
+    `the page is at http://127.0.0.1:${(server.address() as AddressInfo).port}/ and needs no login; press Ctrl-C to stop the server\n`,
   )
   await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
   server.close().closeAllConnections()

@@ -52,7 +52,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
     // file often does not exist yet.
     if (isFolder && !hasTopLevelKey(path, 'hosts'))
       io.err(
-        `warning: ${name} is left out, since it has errors; ${formatCommand({ verb: 'validate', file: name })} shows them\n`,
+        `warning: ${name} is left out because it has errors; ${formatCommand({ verb: 'validate', file: name })} shows them\n`,
       )
     else await loadPlaybookToApply(name, io)
   }

@@ -135,7 +135,7 @@ function listFiles(name: string, io: Io): readonly string[] {
     )
   const skipped = yamlFiles.filter(file => readFileKind(resolve(io.cwd, file)) === undefined)
   if (skipped.length > 0)
-    io.err(`skipped, since they have no key 'runbook' or 'drill': ${skipped.join(', ')}\n`)
+    io.err(`skipped these files, which have no 'runbook' or 'drill' key: ${skipped.join(', ')}\n`)
   return files
 }
 

@@ -31,7 +31,7 @@ it('merges the lines of all hosts by time, marks them, and passes on no secret o
   expect(text).toContain(
     '2027-01-01T00:00:01.000Z m1 shop_web.1.abcdefghijkl | first 2027-01-01T00:00:02.000Z w1 shop_web.2 | second 2027-01-01T00:00:03.000Z m1 shop_web.1.abcdefghijkl | ‹masked› refused',
   )
-  expect(text).toContain('not read, and so not masked: env:UNSET')
+  expect(text).toContain('these secrets were not read, so the logs may show them unmasked: env:UNSET')
 })
 
 it('reads a product on one host', async () => {

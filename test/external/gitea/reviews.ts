@@ -100,7 +100,7 @@ try {
   await submitReview(1, 'ann')
   const second = pushStep('one', 'second')
   await retry(async () => assert.match(await readApi('/pulls/1/reviews'), /"stale":true/))
-  check('the comment follows a push', await comment(second), /^exit 0[^]*kept up to date/)
+  check('the comment follows a push', await comment(second), /^exit 0[^]*updated the comment/)
   check(
     'an outdated review is refused',
     await deploy(second),
