@@ -176,7 +176,7 @@ function draftRegistryStorage(
   const folder = stringOrEmpty(storage['rootdirectory'])
   const options = stringOrEmpty(mount['options'])
   const [, server, path] = /^(.+?):(\/.*)$/.exec(stringOrEmpty(mount['source'])) ?? []
-  // Describe the storage as NFS only if it is mounted at runbook's own mount point. Any other mount becomes `kind: path`.
+  // `kind: nfs` means that runbook mounts the export at its own mount point. An export mounted elsewhere becomes `kind: path`.
   if (folder === registryPaths.shared && server !== undefined && path !== undefined)
     return { kind: 'nfs', url: `nfs://${server}${path}`, ...(options !== 'defaults' && { options }) }
   return folder === registryPaths.data ? { kind: 'local' } : { kind: 'path', path: folder }

@@ -1,7 +1,6 @@
 /**
- * Some mistakes in a playbook are just warnings, such as an unsafe number of managers, or a UCP that is too old for its Docker
- * version. That is because the cluster may already be in that state, after a manager was lost or somebody upgraded Docker. If the
- * hosts turn out not to be in that state yet, `runbook apply` refuses to create it.
+ * Keeps `runbook apply` from making a cluster unsafe, for example with a bad number of managers or incompatible UCP and Docker
+ * versions. If the cluster is already in that state, perhaps after losing a manager, the user only gets a warning.
  */
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import { findDtrMembership, isDtrGone } from '../../diagnosis/dtrMembers.ts'
@@ -43,8 +42,8 @@ function isNew(finding: Finding, topology: Topology, facts: Facts): boolean {
 }
 
 /**
- * True if the swarm already has as many managers, or DTR as many replicas, as the playbook asks for.
- * Dead members that are no longer in the playbook may or may not be counted: either total is accepted.
+ * True if the cluster already has as many managers (or DTR replicas) as the playbook asks for.
+ * We count both with and without the dead members that were removed from the playbook, and either count may match.
  */
 function hasWantedCount(group: Group): boolean {
   const isYetToBeCreated = group.members.every(({ state }) => state === 'empty')

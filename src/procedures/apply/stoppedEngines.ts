@@ -15,8 +15,8 @@ import { engineQuery } from '../../products/docker/engineState.ts'
 import { mayDeleteDroppedReplicas } from './docker/droppedReplicas.ts'
 
 /**
- * Reports stopped engines.
- * This is a warning, or an error if the swarm nodes or DTR replicas on their disks differ from the playbook.
+ * Warns about hosts on which Docker is stopped.
+ * This becomes an error if their swarm nodes or DTR replicas do not match the playbook.
  */
 export function checkStoppedEngines(topology: Topology, facts: Facts): readonly Finding[] {
   const stoppedHosts = findEnginesToStart(topology, facts)

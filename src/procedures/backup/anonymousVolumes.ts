@@ -1,4 +1,4 @@
-// Finds data in anonymous volumes. An image's VOLUME makes one for each task, and the swarm deletes it with the task.
+// Finds data in anonymous volumes. Docker creates such a volume for each VOLUME in an image, and deletes it with the task.
 import { listAnonymousVolumesWithData, listNodeHosts } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { ANONYMOUS_DATA } from '../../findings/volumes.ts'

@@ -62,7 +62,7 @@ function describeBackupAge(freshness: BackupFreshness, maxAgeSeconds: number, ho
   }
 }
 
-/** Says what to write and to type for a backup that an irreversible step can rely on. */
+/** Tells the user how to create the backup that an irreversible step requires. */
 export function describeHowToBackUp({ backup, dtr, registry }: Topology): string {
   const command = '`runbook backup create FILE`'
   if (backup) return `run ${command}`
@@ -153,10 +153,10 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
   const deadIds = listDeadMemberIds(topology, facts)
   const needsBackup = (step: Step): boolean => {
     const { changes, removes, givesUp } = getEffects(step)
-    // Upgrades are checked for a backup elsewhere. Steps that delete configuration, and the user's own steps that delete data,
-    // need no backup, because runbook's backups would not contain what they delete.
+    // Upgrades have their own backup check. A backup is no use for deleted configuration or for data that the user's own steps
+    // delete, because it would not contain them.
     if (changes === 'version' || removes === 'configuration' || step.inferredRisk) return false
-    // Removing a dead node or replica needs no backup. It is a repair, and a backup may be impossible until that repair is done.
+    // Do not require a backup for removing a dead node or replica. A backup may be impossible until it is removed.
     if (givesUp && listRemovedIds(step).every(id => deadIds.includes(id))) return false
     return (
       step.risk === 'irreversible' &&

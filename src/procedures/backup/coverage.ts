@@ -33,8 +33,8 @@ function checkServices(topology: Topology): readonly Finding[] {
 }
 
 /**
- * Reports a registry whose images are in an object store and are not backed up. This applies only if the playbook also has a
- * swarm. Otherwise the images are all there is to back up, and `runbook backup create` itself reports the error.
+ * Reports that the backup would omit the images in an object store.
+ * A playbook without a swarm needs no such check, because `runbook backup create` then fails anyway.
  */
 function checkImagesBesideSwarm(topology: Topology): readonly Finding[] {
   const { registry, storage, backup } = topology

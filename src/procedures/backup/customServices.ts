@@ -60,8 +60,8 @@ function chooseMemberToBackUp(service: CustomService, facts: Facts): ServiceMemb
 }
 
 /**
- * Lists the checks that a host must pass before a service is backed up from it. The host must be healthy and have the cluster id
- * that an earlier run saved. If the service's followers serve clients, this host must serve them too.
+ * Lists the checks that a host is fit to back up a service from. The host must be healthy and belong to the right cluster.
+ * If the service's followers normally serve clients, the host must be serving too.
  */
 function listBackupSourceChecks(
   service: CustomService,

@@ -71,8 +71,8 @@ export function buildCaptureStep(
     needs: [],
     run: [
       { ...capture, as: `${name}/${file}`, store: spec.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
-      // Write the "uploaded" marker file directly, instead of running the usual script.
-      // There is no archive on the host for that script to delete, and running a command takes as long as copying a small volume.
+      // Write the "uploaded" marker file directly, to save running a command, which takes as long as copying a small volume.
+      // The usual script would also delete the local archive, but there is none here.
       { write: `${folder}/${file}.kept`, content: '', mode: '0600' },
     ],
     goal: [buildArchiveUploadedCheck(host, folder, file)],

@@ -58,16 +58,16 @@ function findFolderStorageBeforeEdit(topology: Topology, facts: Facts): StorageS
 }
 
 /**
- * The user may have changed `storage` in the playbook without applying it yet.
- * In that case, returns the playbook's settings with the storage that is still in use, so that the backup reads the real images.
+ * Makes the backup read the storage that the registry really uses.
+ * The playbook may name a new storage that has not been applied yet.
  */
 export function withStorageStillInUse(topology: Topology, facts: Facts): Topology {
   const { backup } = topology
   const folderStillInUse = findFolderStorageBeforeEdit(topology, facts)
   if (!folderStillInUse || !backup) return topology
   const isMoveToBucketPending = getStorageFolder(topology.storage) === undefined
-  // `backup.images: elsewhere` says that the new bucket has its own backup, but that bucket has no images yet.
-  // Copy the images from the old folder instead.
+  // The playbook relies on the new bucket's own backup (`elsewhere`), but the images have not moved there yet.
+  // So copy them from the old folder.
   const reliesOnBucketsOwnBackup = isMoveToBucketPending && backup.images?.kind === 'elsewhere'
   const current = { ...topology, storage: folderStillInUse }
   return reliesOnBucketsOwnBackup ? { ...current, backup: { ...backup, images: { kind: 'copy' } } } : current
@@ -87,8 +87,7 @@ export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBa
   // Prefer a host whose mount could be read, since only that shows which NFS export is backed up.
   const isStorageKnown = (host: HostName) =>
     storage.kind !== 'nfs' || lookUpAnswer(sharedMountQuery(host), facts) !== undefined
-  // If no host accepts pushes at the playbook's port and scheme, take any host where the registry is running.
-  // It may not have been restarted since the port or scheme was edited.
+  // As a fallback, take any host with a running registry. It may still use an old port or scheme if the playbook was edited.
   const host =
     writable.find(isStorageKnown) ?? writable[0] ?? spec.hosts.find(endpointOf) ?? spec.hosts[0] ?? ''
   // If `storage` was edited but not yet applied, the backup reads the NFS export that is still mounted, so the manifest must name

@@ -10,7 +10,7 @@ export type Stage = Step | readonly Step[]
  */
 const MAX_CONCURRENT_COPIES = 4
 
-/** Lets each stage begin when all steps of the stage before it are done. */
+/** Adds dependencies so that the phases of a backup run one after another. */
 export function chainStages(after: readonly StepId[], stages: readonly Stage[]): readonly Step[] {
   let previous = after
   return stages.flatMap(stage => {
@@ -23,9 +23,8 @@ export function chainStages(after: readonly StepId[], stages: readonly Stage[]):
 }
 
 /**
- * Orders the volume backups so that different nodes work in parallel. Each node has a queue that runs one backup at a time. With
- * more than `MAX_CONCURRENT_COPIES` nodes, some nodes share a queue. A stack's backups start when all the queues that they need
- * are free, so that no other stack's backup runs in between.
+ * Orders the volume backups so that nodes work in parallel, each on one volume at a time. At most `MAX_CONCURRENT_COPIES` backups
+ * run at once. A stack waits until all its nodes are free, so that no other stack's backup runs in between.
  */
 export function queueVolumeBackupsByNode(backupsByStack: readonly (readonly Step[])[]): readonly Step[] {
   const nodes = [...new Set(backupsByStack.flat().map(({ host }) => host))]

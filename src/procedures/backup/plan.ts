@@ -65,7 +65,10 @@ export interface BackupContext {
   readonly folder: string
 }
 
-/** @param hasRegistryPassword false if the password is not at hand, so that the registry's tags cannot be listed */
+/**
+ * Collects the inputs for planning a backup.
+ * @param hasRegistryPassword false if the registry's password is unavailable. Its tags cannot be listed then.
+ */
 export function createBackupContext(
   topology: Topology,
   facts: Facts,

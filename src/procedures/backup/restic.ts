@@ -78,8 +78,8 @@ export function withResticSetup(product: Product): Product {
 const DEFAULT_LOCK_SECONDS = 120
 
 /**
- * Makes the step that opens the repository wait longer for a lock, such as that of `restic check`.
- * Later steps do not wait longer, because they may have stopped a service.
+ * Makes the run wait longer for a locked restic repository, for example while `restic check` runs.
+ * Only the step that opens the repository waits, because later steps may have stopped a service.
  */
 export function withResticLockTimeout(product: Product, seconds: number): Product {
   if (seconds <= DEFAULT_LOCK_SECONDS) return product

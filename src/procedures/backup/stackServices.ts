@@ -47,8 +47,8 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
     const services = Object.entries(answer?.services ?? {})
     const fragile = services
       .filter(([, { fragileOn }]) => fragileOn?.includes(node))
-      // We restart tasks by updating their service, which would also resume a paused rollout.
-      // So leave a service alone if it still has tasks of an older release.
+      // Do not restart a service that is in the middle of a rollout.
+      // The restart is a service update, which would resume the rollout.
       .map(([name, { older = 0 }]) => ({ name, isRevived: older === 0 }))
     const isStopped = (name: string): boolean =>
       onManager.includes(`${spec.name}_${name}`) || fragile.some(service => service.name === name)

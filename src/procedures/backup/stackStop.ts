@@ -54,9 +54,8 @@ export function chooseStackStop<Source extends VolumeOnHost>(ofStack: readonly S
 }
 
 /**
- * Lists the volumes whose backups all show the same point in time.
- * A volume with the user's own `dump` command is left out if that command runs in a service that stops after the dumps.
- * That service may be the application itself, which keeps writing files until then.
+ * Lists the volumes whose backups all show the same point in time. A user-defined `dump` may not qualify: if its service stops
+ * only after the dumps, that service can keep writing files until then.
  */
 export function listSavedAtOneMoment<Source extends VolumeOnHost>(
   stop: StackStop<Source>,
@@ -115,9 +114,9 @@ export function planStackStop(
 const listNames = (captures: readonly Capture[]): string => captures.map(({ part }) => part.name).join(', ')
 
 /**
- * Builds the step that tests the backup store before any service is stopped. It uploads a file, and opens the restic repository
- * from each host that needs it. A resumed run repeats this step and stops the services again. The step therefore also clears the
- * "uploaded" markers, so that data saved during the earlier stop is saved again and everything is from one point in time.
+ * Builds the step that tests the backup store before any service is stopped.
+ * It uploads a file, and opens the restic repository from each host. The step also clears the "uploaded" markers.
+ * A resumed run therefore saves all of the stack's data again, so that everything is from one point in time.
  */
 function buildTestStoreStep(
   { spec, set, folder, manager }: BackupDestination,

@@ -20,8 +20,7 @@ export function checkUndeclaredVolumes(topology: Topology, facts: Facts): readon
   const cluster = getClusterSpec(topology)
   if (!cluster) return []
   const host = pickPrimaryManager(cluster, facts)
-  // With `--prune`, ignore the services of all stacks, because the plan may be about to remove a stack that is no longer in the
-  // playbook.
+  // `--prune` may be about to remove any stack that is not in the playbook, so ignore the services of all stacks.
   const isManaged = (stack: string): boolean =>
     topology.prune ? stack !== '' : (topology.stacks ?? []).some(({ name }) => name === stack)
   const services = (lookUpAnswer(allServicesQuery(host), facts) ?? []).filter(

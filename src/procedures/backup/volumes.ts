@@ -191,8 +191,8 @@ const isRecorded = ({ host, copy, record }: Source): boolean =>
   record?.host === host && record.born === copy.born && record.wasFilled === copy.isFilled
 
 /**
- * Builds the step that saves each volume's location in the swarm. This is not part of the copy steps, because a step that runs a
- * command on the manager keeps all other steps off that manager until it ends.
+ * Builds the step that records in the swarm which node has each volume.
+ * It is a separate step, because a copy step that did this would block the manager for the whole copy.
  */
 function buildRecordStep(topology: Topology, manager: HostName, sources: readonly Source[]): readonly Step[] {
   // Do not update the saved location of a volume whose data seems lost, so that `runbook status` keeps reporting the loss.

@@ -136,7 +136,7 @@ function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] 
   return [createFinding('RB0537', ['backup'], message, help)]
 }
 
-/** Warns if the running swarm has too few managers, unless the playbook's rules have already warned that it declares too few. */
+/** Warns if the running swarm has too few managers. Stays silent if validation has already given that warning for the playbook. */
 function checkManagerCount(topology: Topology, facts: Facts): readonly Finding[] {
   const cluster = getClusterSpec(topology)
   if (!cluster || topology.backup?.omitsRaftLog) return []

@@ -19,8 +19,8 @@ import { warnOfInterruptions } from '../apply/registry/findings.ts'
 import { products } from './products.ts'
 
 /**
- * The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts.
- * @param untagged whether manifests that no tag leads to are deleted too
+ * The plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts.
+ * @param untagged true to delete untagged manifests too
  */
 export const listCollectProducts = (untagged = false): readonly Product[] =>
   products.map(product => adaptToCollection(product, untagged))

@@ -14,7 +14,7 @@ import { listRenewalQueries } from '../status/certificates.ts'
 
 /**
  * Removes the stacks' `beforeRelease` commands (such as database migrations), because a repair deploys no new release.
- * A command is kept if it has to run again because its data was restored from a backup.
+ * The commands that must be repeated after a restore are kept.
  */
 function withoutReleaseCommands({ topology, facts }: Context): Topology {
   if (!topology.stacks?.some(({ beforeRelease }) => beforeRelease)) return topology

@@ -20,8 +20,8 @@ export function productsToInstallRestic(host: HostName): readonly Product[] {
 }
 
 /**
- * Plugins that plan nothing except the playbook's `mount` steps for the folder of the restic repository, and any `package` step
- * that directly precedes such a `mount` step.
+ * Plugins that only mount the restic repository. They plan the playbook's `mount` steps for that folder.
+ * A `package` step directly before such a step is planned too.
  */
 export const productsToMountRepository: readonly Product[] = products.map((product): Product => {
   const { place } = product

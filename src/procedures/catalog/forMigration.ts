@@ -28,7 +28,7 @@ import { products } from './products.ts'
  */
 export function productsForOpenRegistryCutover(migration: Migration): readonly Product[] {
   const { way, registryTopology, spec } = migration
-  // Reuse the safety checks of a copy-only migration. They refuse to run if DTR's clients have already moved to another registry.
+  // Reuse the safety checks of a copy-only migration, which fail if DTR's clients have already moved to another registry.
   const asCopy = {
     way: 'copy',
     target: buildRegistryEndpoint(registryTopology, spec),

@@ -100,14 +100,13 @@ function lacksOnlyNamesOfSuccessors(
 }
 
 /**
- * Decides whether a repair may run a step that affects other hosts than its own. Returns true if the step would harm those hosts,
- * false if the repair needs the step, and undefined if no special case applies to the step.
+ * True if a repair must skip this step because it would harm other hosts than its own. False if the repair needs the step.
+ * Undefined if the general rules should decide.
  */
 function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Context): boolean | undefined {
   const dtr = asDtrTopology(topology)
   const wouldBreakLogins = (manager: HostName) => dtr && wouldJoinBreakLogins(dtr, facts, manager)
-  // DTR may be unable to log in through the load balancer until the UCP managers have their new certificates, and a repair does
-  // not install new certificates.
+  // Logins through the load balancer may fail until UCP has its new certificates. A repair does not install those certificates.
   if (kind === 'dtr.balanceLogins') return dtr && willChangeCertificate(dtr, facts)
   // DTR's logins fail if the load balancer sends them to a manager with a different CA.
   // `runbook apply` makes DTR bypass the load balancer before adding such a manager, but a repair does not.
@@ -148,9 +147,8 @@ function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean
 }
 
 /**
- * Lists the user-defined steps that would change a file on a host whose service is merely stopped, and that would also change
- * that file on a healthy host. Such a difference comes from an edit of the playbook, not from damage, so a repair leaves it
- * alone.
+ * Lists the user's steps that would apply a pending playbook edit to a stopped host. A repair skips these steps.
+ * We recognize an edit by the fact that the same step would also change a file on a healthy host.
  */
 function listEditsOfStoppedMembers(steps: readonly Step[], { topology, facts }: Context): readonly Step[] {
   const stopped = listMembers(topology, facts).flatMap(({ host, isOnlyStopped }) =>
@@ -180,7 +178,7 @@ export function spareHealthyMembers(product: Product, limits?: RestoreLimits): P
   const { place, planners } = product
   const filter = (context: Context, steps: readonly Step[]): readonly Step[] => {
     if (isBeforeFirstQuery(context.facts)) return steps
-    // If a node to be removed still accepts tasks, its removal is a planned change and not a repair. Leave it to `runbook apply`.
+    // Removing a node that still accepts tasks is not a repair. Leave it to `runbook apply`.
     const drainsNode = (step: Step) => step.kind.endsWith('.drain') && !isGoalMet(step, context.facts)
     if (product.name === departure.name && steps.some(drainsNode)) return []
     const edits = limits ? [] : listEditsOfStoppedMembers(steps, context)
@@ -227,8 +225,10 @@ export function spareHealthyMembers(product: Product, limits?: RestoreLimits): P
 }
 
 /**
- * Wraps a plugin so that a recovery or restore does not start changes that are waiting in the playbook: a UCP upgrade, a move of
- * the images to another storage, or draining or upgrading a node that holds volume data.
+ * Keeps a recovery or restore from applying these pending playbook changes:
+ * - a UCP upgrade
+ * - a move of the images to another storage
+ * - draining or upgrading a node that holds volume data
  */
 export function asItRuns(product: Product): Product {
   return spareDataNodes(
@@ -260,8 +260,8 @@ function listActiveNodesWithVolumeData({ topology, facts }: Context): readonly H
 }
 
 /**
- * Removes the node settings that would drain these hosts.
- * Dropping the drain step is not enough, since a join sets the availability too.
+ * Removes `availability: drain` from these hosts' settings.
+ * Skipping the drain step is not enough, because the join step also applies that setting.
  */
 function withoutDrains(topology: Topology, hosts: readonly HostName[]): Topology {
   const { swarm } = topology
@@ -281,8 +281,7 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
     if (renewsEndingCertificate(step, topology, facts)) return true
     if (removes === 'replica')
       return !listHealthyMembersToRemove(topology, facts).some(id => listRemovedIds(step).includes(id))
-    // If the plan restores the whole cluster from a backup, it may change the surviving nodes too.
-    // Even then, it must not change a registry's version or move its images.
+    // A restore of the whole cluster may change surviving nodes too. It still must not upgrade a registry or move its images.
     if (restored.includes('cluster')) return !/^(dtr\.(upgrade|migrate)|registry\.)/.test(step.kind)
     if (changes === 'engine version') return !isActiveNode(facts, step.host)
     return step.kind === 'dtr.reconfigure' && restored.includes('dtr')

@@ -5,11 +5,11 @@ import { pickByPath } from '../../plan/itemValues.ts'
 import type { FactName, KindName } from '../../plan/names.gen.ts'
 import type { HostName, Json, Plan, Step } from '../../plan/step.ts'
 
-/** Looks into the steps of a plan that act, and into the facts from which the plan was made. */
+/** Returns helpers for searching the steps that will change something, and the query results that the plan is based on. */
 export function viewWork(plan: Plan, facts: Facts, steps: readonly Step[]) {
   const select = (...kinds: readonly KindName[]) => steps.filter(({ kind }) => kinds.includes(kind))
   const hostsOf = (...kinds: readonly KindName[]) => listHosts(select(...kinds))
-  /** Lists the answers to a fact, whatever its arguments. Without `hosts`, all hosts count. */
+  /** Lists all results of one kind of query, from the given hosts or by default from all hosts. */
   const answers = (fact: FactName, hosts?: readonly HostName[]): readonly Json[] =>
     [...facts]
       .filter(([key]) => key.startsWith(`${fact}@`) && (hosts?.includes(parseFactKey(key).host) ?? true))

@@ -1,4 +1,7 @@
-/** Says who joins and who leaves. Only the steps that act count, since a member that has left the playbook may stay in the cluster. */
+/**
+ * Describes which members join or leave a cluster.
+ * This goes by the planned steps, because a member can stay in the cluster after it was removed from the playbook.
+ */
 import { checkHolds } from '../../plan/check.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import { pickByPath } from '../../plan/itemValues.ts'
@@ -16,13 +19,13 @@ interface MemberChange {
 }
 
 const omit = (hosts: readonly HostName[], left: readonly HostName[]) => hosts.filter(h => !left.includes(h))
-/** True if the hosts have answered that the thing is not there. A missing answer proves nothing. */
+/** True if all the query results say "does not exist" (null). An empty list proves nothing, and gives false. */
 export const isAbsent = (answers: readonly Json[]) => answers.length > 0 && answers.every(one => one === null)
 
 export function listMemberChanges(work: Work): readonly MemberChange[] {
   const { plan, hostsOf, answers } = work
   const [replicas, { joining, leaving }] = [findReplicaChange(work), findNodeChange(work, 'worker')]
-  // A replica's host is a worker too, which needs no second mention.
+  // A host that joins or leaves as a DTR replica need not be mentioned as a worker too.
   const ofReplicas = [...hostsOf('dtr.install', 'restore.dtr'), ...replicas.joining, ...replicas.leaving]
   const newRegistries = hostsOf('registry.member').filter(h => isAbsent(answers('registry.member', [h])))
   const newBalancers = hostsOf('loadBalancer.install').filter(host =>
@@ -40,7 +43,7 @@ export function listMemberChanges(work: Work): readonly MemberChange[] {
   ].filter(change => change.joining.length + change.leaving.length > 0)
 }
 
-/** A join also runs for a member that is only unhealthy. The first check of its goal tells whether the host is a member. */
+/** Lists the hosts that really join. A join step also runs for an unhealthy member, so its first check is used to detect members. */
 function listJoining({ facts }: Work, joins: readonly Step[], leaving: readonly HostName[]) {
   const isMember = ({ goal: [check] }: Step): boolean => check !== undefined && checkHolds(check, facts)
   return listHosts(joins.filter(step => leaving.includes(step.host) || !isMember(step)))
@@ -73,7 +76,7 @@ function findReplicaChange(work: Work): MemberChange {
   return { noun: 'replica', quorum: 'DTR database', joining, leaving }
 }
 
-/** The id of a service's step is `KIND@HOST:SERVICE`. It ends with `:MEMBER` if another host removes that member. */
+/** Lists the hosts that join or leave each user-defined service. They are parsed from step ids: `KIND@HOST:SERVICE[:MEMBER]`. */
 function listServiceChanges({ plan, select }: Work): readonly MemberChange[] {
   const nameMember = ({ id, host }: Step): string => {
     const word = id.split(':').slice(2).join(':')
@@ -101,7 +104,7 @@ export function describeMemberChange({ plan, facts }: Work, change: MemberChange
   const growth = join.length - leave.length
   if (growth === 0 && rejoin.length === 0)
     return `The ${withNoun(leave)} ${leave.length === 1 ? 'is' : 'are'} replaced by ${joinWithAnd(join)}`
-  // Give numbers only if the forecast of the quorum agrees with these steps.
+  // Give the member counts only if the planner predicts the same change in size.
   const before = computeQuorumMargins(plan.quorums, facts)[quorum]?.members
   const after = forecastPlan(plan, facts).at(-1)?.margins[quorum]?.members
   if (!before || growth === 0 || after !== before + growth)

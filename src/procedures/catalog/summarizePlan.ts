@@ -1,6 +1,6 @@
 /**
- * Writes the sentences with which a plan begins, such as '5 replicas become 3: d4 and d5 leave.' They are derived from the kinds,
- * ids and goals of the steps that act, so they also work for plans that earlier versions have saved.
+ * Writes the summary at the top of a plan, such as '5 replicas become 3: d4 and d5 leave.' It uses only the steps' kinds, ids and
+ * checks, so it also works for plans that older versions of runbook saved.
  */
 import { checkFails, isObject } from '../../plan/check.ts'
 import type { ClusterOverview } from '../../plan/clusterOverview.ts'
@@ -55,7 +55,7 @@ function listSentences(work: Work, overview: ClusterOverview | undefined): reado
   return sentences.length > 0 ? sentences : listFixedSentences(work, MINOR_CHANGES)
 }
 
-/** Sentences by kind of step. `HOSTS` stands for the hosts on which those steps run. */
+/** Maps a step kind to its sentence in the plan's summary. `HOSTS` is replaced by the hosts on which those steps run. */
 type SentenceTable = { readonly [kind in KindName]?: string }
 
 const MAJOR_CHANGES: SentenceTable = {
@@ -118,11 +118,11 @@ function nameSubjects(noun: string, steps: readonly Step[]): readonly string[] {
 
 const findGoal = (step: Step | undefined, fact: FactName) => step?.goal.find(one => isFact(one.fact, fact))
 
-/** Lists the versions in an answer of `dtr.replica`, which has an entry for each replica on the host. */
+/** Lists the DTR versions of the replicas on one host, from the result of the `dtr.replica` query. */
 const listReplicaVersions = (answer: Json | undefined): readonly string[] =>
   Object.values(isObject(answer) ? answer : {}).flatMap(replica => pickText(replica, 'version') ?? [])
 
-/** Names the products that are new, with their sizes, and then the members that join or leave the other products. */
+/** Describes the newly installed products and their sizes. Then describes which members join or leave the existing products. */
 function describeInstallationAndMembers(work: Work): readonly string[] {
   const changes = new Map(listMemberChanges(work).map(change => [change.noun, change]))
   const takeNewMembers = (noun: string, founders = 0): string => {
@@ -167,7 +167,7 @@ function describeUpgrades({ select, answers }: Work): readonly string[] {
   ]
 }
 
-/** Returns the present and the wanted text at `path`, from the first goal of these steps in which the two differ. */
+/** Finds a value that these steps change, and returns its old and new text. `path` selects the value within a check's result. */
 function findChange({ facts }: Work, steps: readonly Step[], path: string) {
   const checks = steps.flatMap(({ goal }) => goal)
   const pairs = checks.map(check => [facts.get(factKey(check)), check.is].map(one => pickText(one, path)))

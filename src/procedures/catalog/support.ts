@@ -15,8 +15,8 @@ export const supportLines: { readonly [product in SupportedProduct]: readonly Su
 
 export interface SupportEnd extends SupportLine {
   /**
-   * Only for a release without a published end of support: the next newer release that has one.
-   * Support for the older release is assumed to end no later than that.
+   * A stand-in for a release that has no published end of support.
+   * This is the next newer release with such a date, and we assume that support for the older release ends no later.
    */
   readonly later?: Required<SupportLine>
 }

@@ -9,9 +9,8 @@ import { cutOffScript, END_CUT_OFF, probeScript } from '../../products/copy/scri
 import { readCopyHost } from './findings.ts'
 
 /**
- * Builds the command that blocks traffic from a host of a cluster's copy to the original cluster.
- * The copy's object store normally stays reachable, although the original's bucket may be on the same server.
- * `barsObjectStores` blocks the copy's object store too.
+ * Builds the command that keeps a host in a copied cluster from reaching the original cluster.
+ * The copy's object store stays reachable, even if the original uses the same server. Set `barsObjectStores` to block it too.
  */
 export function buildCutOffOp(topology: Topology, { barsObjectStores = false } = {}): Op {
   const allowed = listAllowedAddresses(topology).filter(one => !(barsObjectStores && one.isObjectStore))

@@ -20,8 +20,8 @@ export const doFoldersOverlap = (a: DataPlace, b: DataPlace): boolean =>
   isWithin(a.folder, b.folder) || isWithin(b.folder, a.folder)
 
 /**
- * True if two clusters would keep their data in the same folder, or if `other` lies inside the folder that a restore into `own`
- * moves aside.
+ * True if a restore into `own` would displace the other cluster's data. That happens if both use the same folder.
+ * It also happens if `other` is a subfolder, and the restore moves the whole folder aside.
  */
 export function wouldOverwrite(own: DataPlace, other: DataPlace): boolean {
   if (!own.holdsData || !other.holdsData || !isWithin(other.folder, own.folder)) return false

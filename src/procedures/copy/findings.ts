@@ -78,8 +78,8 @@ function describeWhatMustDiffer(topology: Topology) {
 }
 
 /**
- * Refuses a share or bucket in which both the copy and the original cluster would keep data.
- * Any other share that both clusters can write to is an error too, but the playbook can override that error with `accept:`.
+ * Refuses to let the copy and the original cluster keep data in the same share or bucket.
+ * Other shares that both clusters can write to are refused too, but `accept:` can allow those.
  */
 function checkPlaces(
   { name }: Topology,

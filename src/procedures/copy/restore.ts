@@ -23,8 +23,8 @@ import { checkCutOff, checkNoStepsAreShared, warnOfReplacedClients } from './rem
 import { tolerateRisk } from '../../findings/finding.ts'
 
 /**
- * True if a restore onto a second cluster blocks that cluster's traffic to the original cluster. A full restore always does. A
- * restore of a single volume or service does so only if the playbook has a `copy` section.
+ * True if the restore isolates the target cluster from the original cluster. A full restore always does.
+ * A restore of one volume or service is isolated only if the playbook has a `copy` section.
  */
 export const isCutOff = ({ copy }: Topology, { only }: RestoreSource): boolean => !only || copy !== undefined
 

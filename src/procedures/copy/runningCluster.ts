@@ -1,5 +1,5 @@
-// A full restore of another cluster's backup is refused if the target cluster already runs. A full restore never replaces
-// anything that works, so it would do little more than block the target's traffic to the other cluster.
+// Refuses a full restore of another cluster's backup onto a running cluster. A full restore replaces nothing that works, so its
+// main effect would be to block the running cluster's traffic to the other cluster.
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
 import type { Context } from '../../compile/product.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'

@@ -133,7 +133,7 @@ const onlyAfterEarlierDrill =
 
 /**
  * Reserves the spare hosts for a drill, and wipes whatever an earlier drill has left on them.
- * If the backup contains no images, the storage is not reserved, because it may hold images that the user has copied there.
+ * The storage is reserved only if the backup contains images. Without them, the user may have copied images there by hand.
  */
 export function productsToClaimSpareHosts(source: RestoreSource, drillId: string): readonly Product[] {
   const claimHosts: StepPlanner = ({ topology, after }) => {

@@ -16,8 +16,8 @@ import { listWanted } from '../../diagnosis/nextMove.ts'
 import { listNewcomers } from '../../diagnosis/groups.ts'
 
 /**
- * Lists the members without data that must wait until a fully stopped service is running again. The list is empty unless a new
- * host replaces a lost host: the service does not know the new host, and can change its member list only while it runs.
+ * Lists the empty hosts that can join only after a fully stopped service is running again.
+ * This matters when a new host replaces a lost host, because the service can change its member list only while it runs.
  */
 export function listHostsToAddAfterColdStart(
   topology: Topology,

@@ -55,8 +55,8 @@ export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
   })
 
 /**
- * Plans reopening a member's ports. A restore closes them to clients, and an abandoned restore leaves them closed.
- * `runbook apply` gets this far only after the user has accepted the data loss from the abandoned restore.
+ * Plans reopening a member's ports, which an abandoned restore has left closed to clients.
+ * By this point, the user has accepted the data loss from that restore.
  */
 function planOpeningOfPorts(service: CustomService, member: ServiceMember, facts: Facts): readonly Step[] {
   const query = serviceDataQuery(service, member)
@@ -106,8 +106,8 @@ const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
   })
 
 /**
- * Plans a wait until any one member answers a client. A step's `goal` cannot express "any member", so the step has none. Instead,
- * the step is skipped if the member that answered at planning time still answers.
+ * Plans a step that waits until any member answers a client. Success checks (`goal`) cannot express "any member", so the step has
+ * none. It is skipped if the member that answered at planning time still answers.
  */
 function planWaitForAnyMember(
   service: CustomService,

@@ -39,8 +39,8 @@ export function listServiceMembers(topology: Topology, facts: Facts): readonly M
   return listCustomServices(topology).flatMap(service => {
     const membershipStepIds = idsOf(planMembershipStepsBeforeStart(topology, service, facts))
     const failingDueToEdit = listHostsThatMayFailDueToPlaybookEdit(topology, service, facts)
-    // If a fully stopped service is started with only some of its members, it has no majority at the end of that plan.
-    // So treat all members as waiting for a quorum, which keeps every other change out of the plan.
+    // Starting only some members of a stopped service leaves it without a majority.
+    // So mark all members as waiting for a quorum, which keeps other changes out of this plan.
     const startsInPart = listHostsToAddAfterColdStart(topology, service, facts).length > 0
     const awaitingQuorum = startsInPart
       ? service.members.map(({ host }) => host)
@@ -135,7 +135,7 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
       returnSeconds: withinSeconds,
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
-      // Count a failing member as down only while another member is healthy, because only then can it become healthy by itself.
+      // A failing member can recover by itself only if another member is healthy.
       isDownInLiveGroup:
         state.up > 0 && (isDown || explainWhyClientsAreRefused(service, member, facts) !== undefined),
       ...(unexplainedFault && { unexplainedFault }),

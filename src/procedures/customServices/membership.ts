@@ -36,8 +36,8 @@ interface MemberChanges {
 }
 
 /**
- * Plans the steps that add and remove members of a service. A departing member that is not known to be running is removed before
- * any new member joins, provided that the remaining members keep a quorum. All other departing members are removed last.
+ * Plans the steps that add and remove members of a service. Members are normally removed last.
+ * A member that may be down is removed before any joins, if the remaining members keep a quorum.
  */
 export function planMemberChanges(topology: Topology, service: CustomService, facts: Facts): MemberChanges {
   const { prune, givenUp = [] } = topology
@@ -62,7 +62,7 @@ export function planMemberChanges(topology: Topology, service: CustomService, fa
   const staying = former.filter(member => !leaving.includes(member))
   const size = members - leavingFirst.length
   const joinsWhileRunning = !hasCommand(service, 'members.add')
-  // Adding a second member always costs a single-member service its quorum for a moment, so that case is allowed.
+  // A single-member service always loses its quorum briefly when a second member is added, so allow that.
   const mayAdd =
     size === 1 || joinsWhileRunning || up + emptied.length >= countNeededMembers(quorum, size + 1)
   const remove = (member: FormerMember): Step => buildRemoveStep(service, peer, member, facts)

@@ -5,8 +5,8 @@ import { ITEM_NAME_PREFIX } from '../../plan/itemValues.ts'
 import { isInRuntimeLoop } from '../../steps/language/registered.ts'
 
 /**
- * Playbook steps can be nested in groups, but a plan is a flat list. So this function stores on each step which enclosing groups
- * have `rescue`, `always` or `retries`. Each iteration of a group with `forEach` counts as a separate group.
+ * Records on each step the enclosing groups that have `rescue`, `always` or `retries`.
+ * This is needed because a plan is a flat list of steps. Each iteration of a `forEach` group counts as a separate group.
  * Group names need not be unique, so a group's id is derived from its first step.
  */
 export function attachGroups(expanded: readonly ExpandedEntry[]): readonly ExpandedEntry[] {
@@ -24,8 +24,8 @@ export function attachGroups(expanded: readonly ExpandedEntry[]): readonly Expan
     const within = groups
       .filter(group => group !== cleaned?.group && group.steps?.at(-1)?.cleanup)
       .map(nameGroup)
-    // Find the groups whose `retries` cover this step. A group is retried before its own `rescue` and `always` steps run, so the
-    // retry does not cover those steps. It does cover the `always` steps of nested groups.
+    // Find the groups whose `retries` repeat this step. A retry does not repeat the group's own `rescue` and `always` steps.
+    // It does repeat the `always` steps of nested groups.
     const retried =
       cleaned?.part === 'rescue' ? [] : groups.slice(0, cleaned && groups.indexOf(cleaned.group))
     const retryGroups = retried.flatMap(group => {

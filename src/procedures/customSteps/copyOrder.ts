@@ -13,9 +13,8 @@ export function listSourceHosts(entries: Stretch): readonly HostName[] {
 }
 
 /**
- * Normally a host works through its steps without waiting for other hosts. But a `copy` step reads a file from another host,
- * where the previous step may create the file and the next step may delete it. So this function makes the copy run between those
- * two steps.
+ * Synchronizes a `copy` step with the host that it reads from. On that host, the previous step may create the file and the next
+ * step may delete it. So the copy must run between those two steps.
  * @param stretch consecutive steps with the same hosts. Steps with different hosts already wait for each other.
  */
 export function orderCopiesWithSourceHosts(stretch: Stretch, graph: StepGraph): readonly Finding[] {
@@ -35,7 +34,7 @@ export function orderCopiesWithSourceHosts(stretch: Stretch, graph: StepGraph): 
   return findings
 }
 
-/** Makes `second` wait for `first`. Returns false if the plan has the opposite order already. */
+/** Makes `second` wait for `first`. Returns false if that would create a dependency cycle. */
 function tryToOrder(first: Step | undefined, second: Step | undefined, graph: StepGraph): boolean {
   if (!first || !second) return true
   if (graph.runsBefore([second.id], [first.id])) return false

@@ -40,8 +40,8 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
 }
 
 /**
- * Returns a step's operations without those that runbook added to protect the cluster, so that the plan shows just the user's
- * command. In a `command` step, the first wait after the user's command and everything that follows it were added by runbook.
+ * Returns just the user's part of a step, for display in the plan. Leaves out the operations that runbook added to protect the
+ * cluster. In a `command` step, those begin at the first wait after the user's command.
  */
 function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
   const ops = run.filter(op => readHandOverCommand(op) === undefined && !isNodeOutageOp(op))
@@ -52,8 +52,8 @@ function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
 }
 
 /**
- * Picks the commands that the user wrote, as opposed to runbook's helper scripts. If all commands of a `command` step look like
- * helper scripts, one of them must be the user's, so all are returned.
+ * Picks the commands that the user wrote, and leaves out runbook's helper scripts.
+ * A user's command can look like a helper script, so a `command` step with no other candidate returns all its commands.
  */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)

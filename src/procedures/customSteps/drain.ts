@@ -230,7 +230,7 @@ function buildDrainStep(target: DrainTarget): Step {
       ...(mark === undefined ? [] : [buildOpToMarkHandlersPending('out', [mark])]),
     ],
     leaves: [markerPresentCheck(host, undrainMarker)],
-    // Drain the host only if a step in the group has something to change. If a step cannot be checked in advance, always drain.
+    // Drain the host only if the group has something to change. If we cannot know that in advance, always drain.
     ...(changingSteps.every(({ goal, loop }) => goal.length > 0 && !loop) && {
       onlyFor: changingSteps.flatMap(({ goal }) => goal),
     }),
@@ -329,7 +329,7 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
   return { out: runOnBalancers(out, 'out'), back: runOnBalancers(back, 'back'), ...trackedByMarker }
 }
 
-/** Returns a host's address, unless another host in the same network has it too: a balancer's servers there may be that host's. */
+/** Returns a host's address if it is unique in the host's network. A shared address cannot identify the host in a load balancer. */
 function findOwnAddress({ hosts }: Topology, name: HostName): string | undefined {
   const { address, jump } = hosts[name] ?? {}
   const owners = Object.values(hosts).filter(host => host.address === address && host.jump === jump)

@@ -195,7 +195,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
       }
     }
     const buildQuestion = (hosts: readonly HostName[]) => {
-      // Ignore errors on all hosts but the first, because the prompt may use a value that the other hosts lack.
+      // Only the first host must be able to build the prompt. The other hosts may lack a value that the prompt uses.
       const [first, ...others] = hosts.flatMap((host, i) => buildOn(host, i > 0))
       const decided = others.map(({ step }) => step).filter(({ requires }) => requires.length === 0)
       return first ? [{ ...first, step: mergeQuestions(first.step, decided) }] : []
@@ -371,8 +371,8 @@ function buildHostStep(
 }
 
 /**
- * Builds a step. If its `when` condition cannot be evaluated yet, the step may end up being skipped. So in that case, an error
- * about a missing value, or about a variable that the condition tests, is ignored and the result is undefined.
+ * Builds a step whose `when` condition may not be known yet. Such a step might be skipped, so a missing value is no error yet.
+ * The same goes for a bad value in a variable that the condition tests. In both cases, the result is undefined.
  */
 function draftStepToleratingMissingValue(
   action: ActionSpec,

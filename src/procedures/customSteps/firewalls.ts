@@ -88,8 +88,8 @@ function listPortsOfStacks(topology: Topology, host: HostName): readonly string[
 }
 
 /**
- * Reports an error if a firewall rule limits who may connect (`from`) to a port that Docker publishes to everyone, because Docker
- * bypasses the rule. Covers ports that are published now, and ports that the playbook's stacks will publish.
+ * Reports a firewall rule that Docker would bypass. Such a rule limits who may connect (`from`), but Docker publishes the port to
+ * everyone. Ports that the playbook's stacks will publish count too.
  */
 export function checkPublishedPorts(topology: Topology, { step, facts }: ForecastContext): readonly Caveat[] {
   const rules = listLimitedRules(step)
@@ -196,7 +196,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
   if (!restriction || !isPending(context)) return []
   const { host } = step
   const { isEnabling, ruleChange } = restriction
-  // The answer can be missing. If the step's ports depend on the host's state, they were not known yet when we sent the queries.
+  // This answer may be missing, because ports that depend on the host's state were unknown when we sent the queries.
   const answer = lookUpAnswer(queryPortsBlockedAfter(restriction, topology, host), facts)
   const rules = listRules(listPendingSteps()).filter(({ isOpen }) => isOpen)
   const addressOf = (peer: HostName | undefined) => topology.hosts[peer ?? '']?.address

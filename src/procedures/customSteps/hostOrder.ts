@@ -1,7 +1,6 @@
 /**
- * If consecutive playbook steps have the same hosts, each host normally works through them without waiting for the other hosts.
- * This file adds the exceptions, in which a step waits until all hosts have finished the previous step. These dependencies are
- * added last, because the dependencies that restart cluster members one at a time take priority.
+ * Decides when a step must wait until all hosts have finished the previous step. Normally, each host works through consecutive
+ * steps at its own pace. These dependencies are added last, because restarting cluster members one at a time has priority.
  */
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Step } from '../../plan/step.ts'
@@ -72,7 +71,7 @@ export function addWaitsAcrossHosts(
   return { steps: graph.steps(), findings }
 }
 
-/** Makes the step `start` wait for the `earlier` steps. Skips steps that already depend on `start`, which would form a cycle. */
+/** Makes the step `start` wait for the `earlier` steps, except where that would create a dependency cycle. */
 function waitAsFarAsTurnsAllow(start: Step['id'], earlier: Stretch, graph: StepGraph): void {
   const dependents = graph.transitiveDependents([start])
   const possible = earlier.flatMap(({ steps }) => steps).filter(({ id }) => !dependents.has(id))
@@ -80,9 +79,9 @@ function waitAsFarAsTurnsAllow(start: Step['id'], earlier: Stretch, graph: StepG
 }
 
 /**
- * Called when `entry` cannot wait for `previous` on all hosts. Reports an error if the two steps have different `when` conditions
- * that are evaluated during the run. The steps may then run on different hosts and rely on their order, as in a switchover from a
- * primary to a standby.
+ * Reports that two steps may run out of order, because `entry` cannot wait until all hosts have finished `previous`.
+ * This matters only if their run-time `when` conditions differ.
+ * The steps may then run on different hosts and depend on each other, as in a switchover from a primary to a standby.
  */
 function checkConditionsAreEqual(entry: ExpandedEntry, previous: ExpandedEntry): readonly Finding[] {
   if (findRuntimeCondition(entry) === findRuntimeCondition(previous)) return []

@@ -28,9 +28,8 @@ interface RuntimeFact {
 }
 
 /**
- * An entry under the playbook's `facts:` can have the key `after`, which names steps that must run before the entry's command.
- * For each step that uses such an entry, stores the named steps in `knownAfter`, and reports an error if it could run before
- * them.
+ * Makes sure that no step uses a value from `facts:` too early. A fact's `after` key names the steps that must run before it can
+ * be read. Those steps are saved in the using step's `knownAfter`, and a wrong order is reported as an error.
  */
 export function linkRuntimeFacts(
   allSteps: readonly Step[],

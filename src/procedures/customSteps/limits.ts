@@ -17,8 +17,8 @@ export function createByteCounter() {
 }
 
 /**
- * Turns an error that aborts the expansion of all steps, such as an exceeded size limit, into a result with no steps and that one
- * error. Errors in individual steps are not thrown, and so do not get here.
+ * Catches a fatal error in the playbook's steps, such as an exceeded size limit. Returns that error and no steps.
+ * Errors in individual steps are not thrown, and so do not get here.
  */
 export function reportThrownErrorAsFinding(expandPlaybookSteps: () => Expansion): Expansion {
   try {

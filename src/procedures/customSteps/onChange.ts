@@ -99,8 +99,8 @@ function isInSameIteration(handler: ExpandedEntry, trigger: ExpandedEntry): bool
 }
 
 /**
- * A step with `onChange` runs if a marker file exists on the host. This function makes each step that is named in an `onChange`
- * write that marker file just before the step changes anything.
+ * Makes steps trigger their `onChange` handlers.
+ * A step writes a marker file just before it changes anything, and the handler runs if that file exists.
  */
 export function addTriggerMarkers(
   expanded: readonly ExpandedEntry[],
@@ -128,14 +128,14 @@ export function addTriggerMarkers(
 }
 
 /**
- * If a step group has `onChange`, the marker file that triggers the group belongs to its last step. This function makes the
- * group's other steps run only if that file exists. It skips steps that have their own marker file for the same `onChange`.
+ * Makes all steps of a group with `onChange` run only if the group was triggered. The trigger is a marker file that belongs to
+ * the group's last step. Steps with their own marker file for the same `onChange` are left unchanged.
  */
 export function skipStepsOfGroupsThatAreNotDue(
   expanded: readonly ExpandedEntry[],
   reportError: (path: KeyPath, error: StepError) => void,
 ): readonly ExpandedEntry[] {
-  // Iterate backwards, because each step needs the marker file of its group's last step in the same loop iteration.
+  // Go backwards, so that we see a group's last step first. The other steps of that loop iteration need its marker file.
   const closingSteps = new Map<StepSpec, ReadonlyMap<HostName, Step>>()
   const withConditions = expanded.toReversed().map(entry => {
     const owner = findOwnerOfOnChange(entry).spec

@@ -225,8 +225,8 @@ function refuseOutageWhileAPeerIsFaulty(
 }
 
 /**
- * A swarm manager with autolock needs its unlock key after a restart. Returns true if the restart command can hold the key
- * meanwhile. That requires a single step that is not a reboot, and whose stdin is free to receive the key.
+ * True if the restart command can hold a manager's autolock key, and unlock the manager afterwards.
+ * The key is passed on stdin, and cannot survive a reboot or be handed on to another step.
  */
 function canKeepUnlockKeyAcrossRestart(outage: Outage, entry: ExpandedEntry | undefined): boolean {
   const { first: stopStep, last: startStep } = outage
@@ -268,8 +268,8 @@ function forecastClusterAfterBuiltInSteps(
 }
 
 /**
- * Adds dependencies so that each host's downtime (outage) starts after the earlier outages have ended. That is impossible if an
- * earlier outage never ends, or if the playbook ends it later. Returns, for each outage, the outages that therefore overlap it.
+ * Adds dependencies so that hosts go down one after another. The playbook can prevent that, by restarting a host late or never.
+ * So this returns, for each downtime (outage), the outages that still overlap it.
  */
 function chainOutages(
   outages: readonly Outage[],
@@ -297,8 +297,8 @@ function chainOutages(
 }
 
 /**
- * For each cluster that loses a member in this host's downtime, lists the cluster's members on other hosts. `all` has all of
- * those members, and `staying` omits the members that are down at the same time.
+ * Lists the peers of this host in each cluster that its downtime affects.
+ * `all` has every peer, and `staying` has the peers that stay up meanwhile.
  */
 function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[] = []) {
   const affectedGroups = [...outage.members].flatMap(member => member.group ?? [])
@@ -321,8 +321,8 @@ function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, ho
 }
 
 /**
- * Some cluster members were unreachable during planning. If the reachable members cannot keep the quorum without them, returns an
- * operation that waits for the unreachable members. Excluding those hosts with `--without` then also skips the step that waits.
+ * Waits for the members that were unreachable during planning, if the quorum depends on them.
+ * If the user excludes their hosts with `--without`, the waiting step is skipped too.
  */
 function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
   const { facts } = outage.expectedCluster
@@ -338,10 +338,9 @@ function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
 }
 
 /**
- * Builds the health checks to wait for before and after a host's cluster members go down. Waiting beforehand catches a member
- * that has failed since planning, or that an interrupted run left down.
- * We wait only for checks that are expected to pass: they passed during planning, or the plan repairs their member. If the plan
- * leaves a cluster without a quorum, we wait for nothing.
+ * Builds the health checks to wait for before and after a host goes down. The first wait catches members that have failed
+ * since planning, or that an interrupted run left down. We wait only for members that are healthy now or that the plan
+ * repairs. If the cluster loses its quorum anyway, there are no waits.
  */
 function planWaits(
   outage: Outage,

@@ -69,12 +69,11 @@ export function withoutFinishedSteps(
   if (continues === undefined) return entries
   const finished = new Set(continues.finished)
   const { repeatsFrom = '' } = continues
-  // The step to run again from is given by name. If a file of steps is included twice, the name occurs twice, so use the last
-  // occurrence that the run has finished.
+  // The user names the step to restart from. An included file can repeat a name, so take the last step of that name that has run.
   const begunIds = finished.union(new Set(continues.finished.map(getTemplateId)))
   const begun = entries.filter(({ steps }) => steps.some(({ id }) => begunIds.has(id)))
   const restart = begun.flatMap(entry => findStepOrGroupCalled(repeatsFrom, entry) ?? []).at(-1)
-  // For a step in a loop, the user gives the title that the plan shows, which includes the loop item.
+  // The user names a step in a loop by its title in the plan, which includes the loop item.
   const hasTitle = ({ title, host }: Step): boolean =>
     [repeatsFrom, `${repeatsFrom} on ${host}`].includes(title)
   const restartIndex = entries.findIndex(({ groups, spec, steps }) =>
@@ -82,8 +81,8 @@ export function withoutFinishedSteps(
   )
   return entries.flatMap((entry, i) => {
     const isRepeated = restartIndex >= 0 && i >= restartIndex
-    // Paths can contain the run's start time. `fillStartTime` inserts the start time of the original run, so that the remaining
-    // steps use the paths that the finished steps created.
+    // Use the start time of the original run.
+    // Paths can contain that time, and must match the paths that the finished steps created.
     const open = isRepeated
       ? entry.steps.map(withLoopRepeated)
       : entry.steps.filter(({ id }) => !finished.has(id))

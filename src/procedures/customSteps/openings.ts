@@ -1,6 +1,6 @@
 /**
- * For a clustered service that the playbook declares, the user's steps install and start the members, while built-in steps
- * bootstrap the cluster and add or remove members. This file moves those built-in steps between the installation and the start.
+ * Puts the steps for a user-defined clustered service in the right order. The user's steps first install the members.
+ * Built-in steps then bootstrap the cluster or change its members. Finally, the user's steps start the members.
  */
 import type { Member } from '../../compile/member.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -28,8 +28,8 @@ export function moveMembershipStepsBeforeStarts(
 }
 
 /**
- * Reorders the steps of one cluster. The steps that bootstrap the cluster or change its membership now run before any member is
- * started. They run after the steps that prepare the members that are down, including firewall rules that admit those members.
+ * Moves the steps that bootstrap a cluster or change its members, so that they run just before any member is started.
+ * The stopped members are prepared first, which includes the firewall rules that admit them.
  */
 function moveMembershipStepsOfGroup(
   steps: readonly Step[],
@@ -71,8 +71,8 @@ function listStepsThatStartMember(member: Member, expanded: readonly ExpandedEnt
 }
 
 /**
- * Returns a function that lists which steps before a given step bootstrap a cluster or change its membership. Each such step
- * changes which members are up, so steps on different sides of it see different clusters.
+ * Returns a function that lists the membership changes (bootstrap, join or removal) that run before a given step.
+ * These changes determine which members are up when that step runs.
  */
 export function createLookupOfEarlierMembershipSteps(
   steps: readonly Step[],

@@ -65,8 +65,8 @@ const getMarkerName = ({ fact, args }: Check): MarkerName | undefined =>
   fact === PENDING_MARKERS_FACT ? (getProperty(args, 'step') as MarkerName) : undefined
 
 /**
- * An earlier run triggered an `onChange` step that the playbook no longer has. Finds out whether that step was renamed: if the
- * same changes now trigger exactly one step, that step is taken as the successor.
+ * Finds the new name of an `onChange` step that was triggered earlier but is no longer in the playbook.
+ * If the same changes now trigger exactly one step, we assume that it is the renamed step.
  */
 function findSuccessor(orphan: Orphan, topology: Topology, facts: Facts) {
   const causes = Object.keys(lookUpAnswer(askForCauses(topology, orphan), facts) ?? {})
@@ -97,8 +97,8 @@ export function reportOrphanedMarkers(topology: Topology, facts: Facts): readonl
 }
 
 /**
- * An earlier run may have triggered an `onChange` step that never ran, and that the playbook no longer has. Adds steps that pass
- * the trigger on to the renamed step. If there is no renamed step, the trigger is dropped; the user has accepted error RB0918.
+ * Handles `onChange` steps that an earlier run triggered, but that are no longer in the playbook. If such a step was renamed, the
+ * trigger moves to the new name. If not, the trigger is dropped, which the user has allowed by accepting RB0918.
  */
 export function withStepsForOrphanedMarkers(
   steps: readonly Step[],

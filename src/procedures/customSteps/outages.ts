@@ -1,7 +1,4 @@
-/**
- * Compares the units and packages that custom steps touch with those that the members depend on, to find when each member is
- * down.
- */
+/** Finds out when the user's steps take cluster members down, by looking at the systemd units and packages that the steps touch. */
 import type { SystemDependencies, Member } from '../../compile/member.ts'
 import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
 import { getMember } from '../../plan/effects.ts'
@@ -87,8 +84,8 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
 }
 
 /**
- * Returns what a step does to a cluster member, such as stopping or restarting it. A member that is already stopped is normally
- * unaffected. But if the rest of its cluster is working, the step that starts the member counts as a restart.
+ * Returns what a step does to a cluster member, such as stopping or restarting it. A stopped member is normally unaffected.
+ * Starting it counts as a restart if the rest of its cluster is working.
  */
 function findEffectOnMember(
   disruption: Disruption,
@@ -114,8 +111,8 @@ function findEffectOnMember(
 }
 
 /**
- * If a cluster has lost its quorum, lists the steps that start its stopped members on other hosts. Those steps must run before
- * this host goes down. Otherwise, this host's downtime could destroy the majority that has just been restored.
+ * Lists the steps that must start other members before this host may go down. This applies to a cluster that has lost its quorum.
+ * Taking the host down too early could destroy the majority that has just been restored.
  */
 export function listStartsOfStoppedPeers(
   { first, members, expectedCluster: { facts: expected, membersByHost } }: Outage,
@@ -157,8 +154,8 @@ export function isLeftStopped(entries: readonly ExpandedEntry[], { host, livesOn
 }
 
 /**
- * Lists the hosts on which the playbook's steps may stop or restart a cluster member, without querying any host. Installing or
- * removing a package does not count unless a version is given, because the package is usually in that state already.
+ * Lists the hosts on which the playbook's steps may stop or restart a cluster member, without querying any host.
+ * A package step counts only if it names a version, because other package steps usually change nothing.
  */
 export function listHostsThatMayGoDown(
   entries: readonly ExpandedEntry[],
@@ -180,8 +177,8 @@ export function listHostsThatMayGoDown(
 }
 
 /**
- * Returns what a step's action (on a unit, a package or the whole host) does to the member's systemd unit. A reload counts as a
- * start if the unit keeps serving during reloads, and as a restart otherwise.
+ * Returns what a step does to the member's systemd unit. The step may act on a unit, a package or the whole host.
+ * A reload counts as a restart. If the unit keeps serving during reloads, it counts as a start.
  */
 function findEffectOnMemberUnit(
   disruption: Disruption,

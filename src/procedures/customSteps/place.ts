@@ -99,8 +99,8 @@ interface InsertionWindow {
 }
 
 /**
- * Finds the position for a step with `before` or `after` that names a product, such as UCP. If the plan has no steps for that
- * product, uses the position where they would have been: after the previous product's steps, or else before the next product's.
+ * Finds where to insert a step that runs `before` or `after` a product, such as UCP. If that product has no steps in this plan,
+ * the step goes between the neighbouring products.
  */
 function findNeighbourStepsForInsertion(
   side: 'after' | 'before',
@@ -179,8 +179,8 @@ function mergeLoopIterationsIntoOneEntry(expanded: readonly ExpandedEntry[]): re
 }
 
 /**
- * True if `entry` starts the next batch of hosts in a rolling update (`atOnce`). If a loop is the only step being rolled out, its
- * iterations for two batches directly follow each other, and must not be merged.
+ * True if `entry` starts the next batch of hosts in a rolling update (`atOnce`).
+ * Loop iterations of different batches can be adjacent, and must not be merged.
  */
 function beginsNextBatch(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
   const runsInBatches = entry.groups.some(({ atOnce }) => atOnce !== undefined)
@@ -210,9 +210,8 @@ export class StepGraph {
     if (step !== undefined) this.#steps.set(id, { ...step, needs: [...new Set([...step.needs, ...more])] })
   }
   /**
-   * Returns the dependencies for steps that must wait for all steps in `ids`. Usually that is `ids` itself. With many steps on
-   * both sides, the number of dependencies would grow quadratically, so we add one empty step that waits for `ids`, and return
-   * that step.
+   * Returns the dependencies for steps that must wait for all of `ids`. With many steps on both sides, their number would grow
+   * quadratically. In that case, we add one empty step that waits for `ids`, and return just that step.
    */
   joinWithBarrierIfMany(
     ids: readonly StepId[],
@@ -225,8 +224,8 @@ export class StepGraph {
     return [barrierStep.id]
   }
   /**
-   * For new steps that must run after the steps in `after` and before the steps in `before`, returns the existing steps that they
-   * must wait for (`dependencies`), and the existing steps that must wait for them (`dependents`).
+   * Works out how to insert new steps between the steps in `after` and the steps in `before`.
+   * The new steps must wait for `dependencies`, and `dependents` must wait for the new steps.
    */
   neighboursOfGap(after: readonly StepId[] | undefined, before: readonly StepId[] | undefined) {
     if (after && before) return { dependencies: this.lastOf(after), dependents: this.firstOf(before) }

@@ -32,8 +32,8 @@ export function isProcedure({ procedure, steps = [], ucp, swarm, registry }: Top
 }
 
 /**
- * A playbook may edit a file, run a command, and then revert the edit on purpose. So conflicting edits are reported only within a
- * phase. This function splits the steps into phases, at each step that runs a program, waits or checks something.
+ * Splits the steps into phases. A phase ends at each step that runs a program, waits or checks something. Conflicting edits are
+ * reported only within a phase, because a playbook may edit a file, run a command, and then revert the edit on purpose.
  */
 export function splitIntoPhases(entries: readonly ExpandedEntry[]): readonly (readonly ExpandedEntry[])[] {
   const phases: ExpandedEntry[][] = [[]]
@@ -48,8 +48,8 @@ export function splitIntoPhases(entries: readonly ExpandedEntry[]): readonly (re
 }
 
 /**
- * The planner assumes that `line` steps do not affect each other. But a playbook that carries out a task may edit a line and
- * revert the edit later. In that case, this function declares that the `line` steps do affect each other.
+ * Tells the planner that `line` steps can undo each other, which it normally assumes they do not.
+ * This is needed for a one-off task that edits a line and later reverts the edit.
  */
 export function markTemporaryEdits(entries: readonly ExpandedEntry[], topology: Topology) {
   if (!isProcedure(topology) || checkLineConflicts(entries).length === 0) return entries

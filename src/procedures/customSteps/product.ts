@@ -108,7 +108,7 @@ function insertUserStepsAmongBuiltInSteps(
   )
   const rank: RankHosts = (hosts, group) => {
     const byMembers = rankForRollingRestartLowestFirst(members.filter(({ host }) => hosts.includes(host)))
-    // A host whose cluster member is already down (negative rank) goes first, even if the playbook's `last` condition selects it.
+    // A host that is already down (negative rank) goes first, even if the playbook's `last` option says that it should go last.
     const isLast = byMembers >= 0 && lastHosts?.get(group)?.some(host => hosts.includes(host))
     return isLast ? members.length + 1 : byMembers
   }

@@ -1,6 +1,6 @@
 /**
- * A `pause` step prompts once for all its hosts, or once per batch in a rolling update. Every plan step needs a host, so the
- * prompt is assigned to the first of those hosts that takes part in the run.
+ * A `pause` step prompts once for all its hosts, or once per batch in a rolling update.
+ * Every plan step needs a host, so the prompt is assigned to the first host in the run.
  */
 import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -83,9 +83,10 @@ const isQuestionBeforeChanges = ({ kind, goal, opaque }: Step): boolean =>
 const canChangeHost = ({ kind, barrier }: Step): boolean => !barrier && !PASSIVE_STEP_KINDS.includes(kind)
 
 /**
- * Removes the prompts that are pointless because none of the steps after them has anything to change. There are two exceptions:
- * - A prompt that is followed by nothing but checks refers to the steps before it. It is kept if any step changes something.
- * - A prompt under `rescue` or `always`, or in a playbook that has only checks and prompts, is always kept.
+ * Removes a prompt if the steps after it have nothing to change. Some prompts are treated differently:
+ * - A prompt followed only by checks is about the earlier steps. It is kept if any step changes something.
+ * - A prompt under `rescue` or `always` is always kept.
+ * - In a playbook that consists of checks and prompts, all prompts are kept.
  */
 export function withoutNeedlessQuestions(
   steps: readonly Step[],

@@ -23,8 +23,8 @@ interface Dropped {
 }
 
 /**
- * Returns the queries that read which SSH keys and groups the playbook has added on each host. Returns none for a partial plan
- * (as with `--only`), which cannot tell whether a key or group was removed from the playbook.
+ * Returns the queries for the SSH keys and groups that the playbook has added on each host.
+ * A partial plan (as with `--only`) gets none, because it cannot tell what was removed from the playbook.
  */
 function listRecordQueries(topology: Topology) {
   const { name: playbook, only, continues, procedure, absent } = topology
@@ -129,8 +129,7 @@ export function buildRevocationSteps(
         )
         .filter(({ cleanup }) => !cleanup)
         .map(({ id }) => id),
-      // Check again at run time that our own login needs none of these keys and groups. Someone with another key may resume the
-      // run.
+      // Check again at run time that we are not removing our own access. Someone with another SSH key may resume the run.
       requires: [{ ...query, is: { needed: [] } }],
       during: [],
       goal: [{ ...query, is: { recorded: [] } }],

@@ -69,8 +69,8 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
   // Expand the steps to find further errors, but drop those at positions where a type error was already reported.
   const expansion = expandSteps(topology, new Map())
   const expansionErrors = expansion.findings.filter(({ path }) => !reported.has(pathKey(path)))
-  // A playbook that carries out a task normally gets no "not idempotent" warnings. But if it lists that warning under `accept:`,
-  // produce the warning anyway. Otherwise the user would be told that the `accept` entry is unused.
+  // A one-off task normally gets no "not idempotent" warnings.
+  // If the playbook accepts that warning, produce it anyway, so that the `accept:` entry is not reported as unused.
   const wantsChecks = !isProcedure(topology) || (topology.accepts ?? []).some(one => means(one, 'opaque'))
   return [
     ...entries.flatMap(({ spec, path }) => validateStepShape(spec, path, wantsChecks)),

@@ -8,8 +8,8 @@ import type { Disruption } from '../../steps/kinds/disruptions.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
 /**
- * In a loop whose list is read during the run, the name of a systemd unit or package can come from the loop item. Such a step
- * could affect any service, so we treat it like a reboot of the host.
+ * Treats a step as a reboot if we cannot know which systemd unit or package it affects.
+ * That happens if the name comes from a loop whose list is read during the run.
  */
 export function widenDisruptions({ loop }: Step, disruptions: readonly Disruption[]): readonly Disruption[] {
   const mayHitAnything = ({ on, effect }: Disruption): boolean =>

@@ -48,10 +48,10 @@ export function warnOfUnawaitedServices(
 }
 
 /**
- * After a swarm node is back up, a step waits for the swarm's services to recover. Finds that step's position, and returns:
- * - `follows`: the node's later steps that run before the wait, because a service may need them (for example, to mount a disk)
- * - `precedes`: the steps that run after the wait: stack deployments, and the steps that prepare and take down the next node
- * - `deferred`: a step that a service may need, but that cannot run until the next node has gone down
+ * Finds the position of the step that waits for the swarm's services after a node is back up. Returns:
+ * - `follows`: the steps to run before the wait, because a service may need them (such as mounting a disk)
+ * - `precedes`: the steps to run after the wait, namely stack deployments and the work on the next node
+ * - `deferred`: a step that a service may need, but that runs only after the next node has gone down
  * @param last the step that brings the node back up
  * @param next the step that takes the next node down
  */
@@ -75,8 +75,8 @@ export function placeServicesStep(last: Step, next: Step | undefined, steps: rea
 }
 
 /**
- * After a node restarts, its services with a volume may need the step `lateDependency`, such as a mount. That step runs too late,
- * so this function excludes those services from the wait for recovery, and warns about each.
+ * Does not wait for services with a volume after a node restarts, and warns about each of them.
+ * They may be unable to start until a later step (`lateDependency`), such as a mount, has run.
  */
 export function skipWaitForServicesWithVolume(
   evacuation: ServiceEvacuation,
@@ -106,7 +106,7 @@ function withServicesNotAwaited(evacuation: ServiceEvacuation, names: readonly s
 export function buildServicesStep(last: Step, follows: readonly Step[], evacuation: ServiceEvacuation): Step {
   const { id, host, section, mayFail } = last
   const { query, bringBack } = buildEvacuationOps(evacuation)
-  // The new step belongs to the same step groups as `last`, except for groups whose `rescue` or `always` steps run before it.
+  // Put the new step into the same groups as `last`. Leave out any group whose `rescue` or `always` steps have run by then.
   const within = last.within?.filter(group => !follows.some(({ cleanup }) => cleanup?.group === group)) ?? []
   return {
     ...stepDefaults,

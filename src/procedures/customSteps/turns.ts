@@ -20,10 +20,8 @@ const isSetUpByCustomSteps = ({ members }: Outage): boolean =>
   [...members].some(({ group }) => group?.isSetUpByCustomSteps)
 
 /**
- * Sorts the hosts' downtimes as far as the steps' dependencies allow: members that are already down, then followers, then
- * leaders.
- * Except for leaders, the downtimes of one host are kept together. Leaders keep the order of the steps, so that each leader still
- * goes down last within its own cluster.
+ * Sorts the hosts' downtimes as far as dependencies allow: stopped members first, then followers, then leaders.
+ * A host's downtimes are kept together. Leaders are the exception, because each leader must go down last in its own cluster.
  */
 export function sortOutages(outages: readonly Outage[], listAncestors: ListAncestors): readonly Outage[] {
   if (!outages.some(isSetUpByCustomSteps)) return outages

@@ -23,8 +23,8 @@ export function checkValuesReachSteps(topology: Topology): readonly Finding[] {
 }
 
 /**
- * A file of steps that is included with `uses` has its own variable defaults. Reports each case in which the file would use its
- * default, although the including playbook has a different value under the same name.
+ * Reports a playbook variable that does not reach a file included with `uses`.
+ * The file has its own default for that variable, and would silently ignore the playbook's value.
  */
 function checkDefaultsOfStepFiles({ steps = [], vars = {}, hostVars = {} }: Topology): readonly Finding[] {
   const listPlaybookValues: ListValues = (name, { hosts }) =>

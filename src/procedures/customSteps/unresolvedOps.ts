@@ -45,8 +45,8 @@ export function draftUnresolvedOps(
   }
   const hasMode = 'mode' in action
   return placeholders.fill(draftOpsOrManualTask(action, context)).map(op => {
-    // Values that are not known yet are wrapped like secrets, so a file with such a value got the mode 0600 for secret files. Use
-    // the normal default of 0644 instead, unless the file contains a real secret.
+    // Use the default mode 0644 unless the file contains a real secret.
+    // The file may have got 0600 just because we treat unknown values like secrets.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
     return isPublic ? { ...op, mode: '0644', oldMode: 'keep' } : op
   })

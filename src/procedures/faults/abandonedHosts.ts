@@ -22,7 +22,7 @@ const clusterRebuildsByStepKind: Record<string, ClusterRebuild> = {
 
 /** True if the step rebuilds a cluster from one member. Once such a step has started, the old members must stay switched off. */
 export function startsNewCluster(step: StepId): boolean {
-  // Go by the id, because journal events have no step kind. The id of these steps is KIND@HOST.
+  // Journal events have no step kind, so take the kind from the step's id, which is KIND@HOST.
   return Object.hasOwn(clusterRebuildsByStepKind, getWorkOfId(step))
 }
 

@@ -29,7 +29,7 @@ import { buildDtrEndpoint, TEST_IMAGE_REPOSITORY } from './registries.ts'
 /** Time that the operator has to point DNS or the load balancer at the other registry. */
 const DNS_CHANGE_TIMEOUT_SECONDS = 3600
 
-/** A migration from DTR to another registry. DTR stays read-only afterwards, because some clients may still reach it. */
+/** A migration from DTR to another registry. Afterwards, DTR is left read-only, because some clients may still reach it. */
 export interface Handover {
   readonly way: 'copy' | 'cutover' | 'back'
   readonly target: ImageRegistry
@@ -101,9 +101,8 @@ export function buildHandoverSteps(
 }
 
 /**
- * Builds the steps that move clients back to DTR.
- * The other registry cannot be made read-only in a standard way, so its images are copied until no new ones arrive.
- * Tags that clients have pushed to DTR meanwhile are kept.
+ * Builds the steps that move clients back to DTR. There is no standard way to make the other registry read-only, so we keep
+ * copying until no new images arrive. Tags that clients have pushed to DTR meanwhile are kept.
  */
 export function buildReturnSteps(
   context: Context,

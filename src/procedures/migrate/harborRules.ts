@@ -9,7 +9,10 @@ const joinPatterns = (patterns: readonly string[]): string =>
 /** Harbor allows 15 rules in a policy, and one is needed for the images without a tag. */
 const MAX_RETENTION_GROUPS = 14
 
-/** @param skipsUntagged true if the rule must not select images without a tag, which it does by default */
+/**
+ * Builds the part of a Harbor rule that selects repositories and tags.
+ * @param skipsUntagged true to exclude untagged images, which Harbor includes by default
+ */
 function buildHarborRuleSelectors(
   repositories: readonly string[],
   exceptTags: readonly string[] = [],
@@ -66,10 +69,10 @@ export function buildImmutabilityRule(repositories: readonly string[]) {
 }
 
 /**
- * Returns one Harbor retention rule per group of repositories with the same pruning policy. Harbor deletes whatever no rule
- * retains in a repository that any rule names. DTR's tag limit neither counts nor deletes images without a tag, so a last
- * rule retains those.
- * @returns the rules, and the repositories that no rule names because Harbor allows no more
+ * Converts DTR's pruning policies into Harbor retention rules, one rule per distinct policy.
+ * Once a rule names a repository, Harbor deletes all images there that no rule retains.
+ * DTR's tag limit never deletes untagged images, so a last rule retains them.
+ * @returns the rules, and the repositories that got no rule because Harbor limits the number of rules
  */
 export function buildHarborRetentionRules(repositories: { readonly [name: string]: RepositorySettings }): {
   readonly rules: readonly Json[]

@@ -269,7 +269,10 @@ function convertRepository(
   }
 }
 
-/** The webhooks are created disabled, because Harbor sends a different payload and fires for the whole project. */
+/**
+ * Converts DTR's webhooks for Harbor.
+ * They are created disabled, because Harbor sends a different payload, and sends it for the whole project.
+ */
 function convertWebhooks(
   webhooks: DtrSettings['webhooks'],
   project: string,

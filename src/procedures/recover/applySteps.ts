@@ -45,8 +45,8 @@ export const reuseApplySteps = reuseSteps.bind(undefined, products)
 export const reuseConvergeSteps = reuseSteps.bind(undefined, productsForConverge)
 
 /**
- * Builds a recovery from the steps that the given plugins normally plan. It keeps only the listed step kinds, and skips the hosts
- * that are lost or that an earlier recovery has removed from the cluster.
+ * Builds a recovery from the steps that the given plugins normally plan, keeping only the listed step kinds.
+ * Skips lost hosts, and hosts that an earlier recovery has removed from the cluster.
  */
 function reuseSteps(
   source: readonly Product[],

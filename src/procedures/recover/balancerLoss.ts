@@ -121,7 +121,7 @@ function listServingChecks({ ucp, dtr, registry }: Topology, { product, name }: 
   return registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: { serves: true } }))
 }
 
-/** Lists the members of a pool whose host has answered, but that do not serve. */
+/** Lists the load balancer's backends that are reachable but do not serve clients. */
 function listDownMembers(topology: Topology, facts: Facts, pool: Pool): readonly HostName[] {
   return listServingChecks(topology, pool)
     .filter(check => lookUpAnswer(check, facts) !== undefined && !checkHolds(check, facts))
@@ -129,8 +129,8 @@ function listDownMembers(topology: Topology, facts: Facts, pool: Pool): readonly
 }
 
 /**
- * Returns a reason to refuse this recovery if it would leave clients without a working backend. The recovery configures the
- * backends that the playbook lists, and after an unapplied playbook edit, none of those may be working yet.
+ * Returns a reason to refuse this recovery if it would leave clients without a working backend.
+ * That can happen if the playbook lists new backends that have not been set up yet.
  */
 function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
   const hasServingMember = (pool: Pool): boolean =>
@@ -156,7 +156,7 @@ function listUnlistedRegistryHosts(topology: Topology, facts: Facts): readonly H
 function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): string | undefined {
   if (!registry) return undefined
   const [port, scheme] = [registry.port, getUrlScheme(registry)]
-  // `runbook status` calls this function too, but runs only the queries of `runbook apply`. So accept either query's answer.
+  // Accept the result of either query. `runbook status` calls this function too, and runs just one of the two.
   const findEndpoint = (host: string) =>
     lookUpAnswer(runningQuery(registry, host), facts) ?? lookUpAnswer(endpointQuery(host), facts)
   const endpoints = registry.hosts.flatMap(host => findEndpoint(host) ?? [])
@@ -198,7 +198,7 @@ function listDtrLoginRiskQueries(topology: Topology, facts: Facts) {
 
 /**
  * Returns a reason to refuse this recovery if reconfiguring the load balancers would break DTR's logins.
- * `runbook apply` avoids that by first making DTR bypass the load balancers, but this recovery does not.
+ * Unlike `runbook apply`, this recovery does not first make DTR bypass the load balancers.
  */
 function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)

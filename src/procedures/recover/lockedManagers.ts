@@ -19,7 +19,8 @@ const RETURN_SECONDS = 60
  */
 function planUnlockManagers(lost: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
-    // A manager that was off while autolock was turned off still needs the old key, which the swarm no longer has.
+    // Fall back to the user's key.
+    // A manager that was down when autolock was turned off still needs the old key, which the swarm no longer has.
     const unlockKeyOf = (host: HostName): Value =>
       findSwarmUnlockKey(topology, facts, host) ?? { join: [getOperatorsUnlockKey(topology), '\n'] }
     const unlocks = listLockedManagers({ topology, facts, lost }).map((host): Step => ({

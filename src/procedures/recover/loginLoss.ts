@@ -33,11 +33,10 @@ export function buildDtrLoginRecovery(lostHosts: readonly HostName[]): ProductRe
       // later plan of the repair starts Docker and then fixes the logins.
       if (dtrContext.installer.dtr.replicas.some(({ host }) => isEngineStopped(facts, host))) return []
       const { database } = dtrContext.changes.membership
-      // Check DTR's state again with the lost hosts included.
-      // Only then can the check tell that logins hang because a manager is gone.
+      // Diagnose DTR again, this time including the lost hosts. That reveals logins that hang because a manager is gone.
       const ofWholeCluster = assessDtr({ topology, facts, lost: lostHosts })?.membership.database
-      // If DTR refuses the login, the password may simply be wrong. Plan the step anyway, because that makes runbook try the
-      // password against UCP. The next planning pass has UCP's answer, and keeps or drops the step.
+      // A refused login may just mean a wrong password. Plan the step for now, which makes runbook test the password against UCP.
+      // The next planning pass keeps or drops the step, depending on that test.
       const isUndecided = database === 'refused' && getUcpAnswerToAdminLogin(dtrContext, facts) === undefined
       return [database, ofWholeCluster].includes('no-login') || isUndecided
         ? planLoginRepair({ topology, facts, after }, dtrContext)

@@ -73,9 +73,9 @@ export function planDtrEmergencyRepair(lostHosts: readonly HostName[]): StepPlan
       .filter(host => lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
     const hasLostManager = (topology.ucp?.managers ?? []).some(host => lostHosts.includes(host))
     const clearing = hostsWithHelper.map(host => buildRemoveHelperStep({ host }, []))
-    // No replica becomes healthy without the image storage. So if the storage is unreadable, repair only the database, which the
-    // `storage-loss` recovery needs, and let `runbook status` report the remaining work. Do the same if DTR uses a storage that
-    // is no longer in the playbook, because that storage's state is unknown.
+    // Without a working image storage, no replica can become healthy.
+    // So repair just the database, which the `storage-loss` recovery needs, and let `runbook status` report the rest.
+    // A storage that is no longer in the playbook is treated as broken, because its state is unknown.
     if (
       hasFailedToReadSharedStorage(topology, facts, survivor.host) ||
       findMountedNfsExportNotInPlaybook(dtrTopology, facts)

@@ -10,9 +10,8 @@ import { stackStepDefaults } from '../../products/stacks/wait.ts'
 import { volumeUsageQuery } from '../../products/volumes/facts.ts'
 
 /**
- * Surrounds the steps that rejoin nodes with steps that pin each service to the node that now holds its volume.
- * A swarm that was rebuilt from an outdated manager does not know that a volume has moved.
- * It would start the service on the stale copy as soon as the volume's former node rejoins.
+ * Pins each service to the node that now has its volume, while other nodes rejoin. A swarm that was rebuilt from an outdated
+ * manager does not know that a volume has moved. It would start the service on the stale copy once the old node is back.
  */
 export function withServicesLedToMovedVolumes(
   { topology, facts }: Context,

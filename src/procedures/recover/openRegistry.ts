@@ -50,8 +50,8 @@ function convergeOnlyRegistry(
 }
 
 /**
- * A registry host refuses to start unless its marker file exists in the shared folder. This recovery does not write missing
- * marker files, because the wrong storage may be mounted. So it is refused if a marker file is missing.
+ * Returns a reason to refuse this recovery if a host's marker file is missing from the shared folder.
+ * The registry does not start without that file. We do not write the file here, because the wrong storage may be mounted.
  */
 function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryContext): string | undefined {
   const remaining = withoutLostHosts(topology, lost)
@@ -64,8 +64,8 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
 }
 
 /**
- * Returns a reason to refuse this recovery if the playbook has an unapplied edit that the recovery can neither ignore nor
- * complete. The recovery never changes the load balancers, or hosts that have been removed from the playbook.
+ * Returns a reason to refuse this recovery if a pending playbook edit must be applied first.
+ * The recovery cannot apply every edit: it never touches the load balancers or former registry hosts.
  */
 function explainWhyEditMustComeFirst({ topology, facts }: RecoveryContext): string | undefined {
   const { registry } = topology

@@ -45,8 +45,8 @@ function startEngines(lost: readonly HostName[]): StepPlanner {
     const topology = withoutLostHosts(fullTopology, lost)
     const stoppedEngines = findEnginesToStart(topology, facts)
 
-    // Whether a stopped Docker Engine must start depends on the swarm state on its disk.
-    // If that state has not been read yet, plan the start anyway: the checks of that step make runbook read the state.
+    // The swarm state on a host's disk decides whether Docker must be started there.
+    // If that state is still unknown, plan the start anyway. The step's checks make runbook read the state.
     const isNeeded = (host: HostName): boolean =>
       stoppedEngines.some(engine => engine.host === host) ||
       (isEngineStopped(facts, host) && diagnoseHost(facts, host).is === 'unknown')
@@ -89,8 +89,8 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
         one => (one.id === id && lookUpAnswer(dtrPingQuery(one), facts)) || [],
       )[0]
     const usable = listUsableReplicas(context)
-    // If DTR already has a quorum, do not start the stopped replicas yet, because DTR may have removed them from its cluster.
-    // DTR can answer that question only after the Docker Engines are back and logins work.
+    // If DTR already has a quorum, the stopped replicas can wait.
+    // DTR may have removed them, and we can find that out only once Docker is running and logins work.
     const canWait =
       usable.some(replica => pingOf(replica)?.database) &&
       findEnginesToStart(dtrTopology.topology, facts).length > 0
@@ -100,8 +100,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const starts = completeReplicas
       .filter(replica => !replica.running)
       .map(replica => buildStartContainersStep(replica, after))
-    // Prefer to wait for replicas whose port is known.
-    // A stopped replica may not report its port, and the port in the playbook may be an edit that has not been applied yet.
+    // Prefer to wait for replicas that report their port. The playbook's port may be an edit that has not been applied yet.
     const withKnownPort = completeReplicas.filter(
       ({ id, httpsPort }) =>
         httpsPort !== undefined && dtrTopology.dtr.replicas.some(replica => replica.id === id),
@@ -119,8 +118,8 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       ...starts,
       buildWaitStep({ kind: 'dtr.awake' }, first.host, description, goal, needs, timeoutSeconds),
     ]
-    // At most half of the replicas can run, so there will be no quorum, unless the missing replicas never joined DTR.
-    // Wait only until the replicas answer at all, since their answers show whether they have a quorum.
+    // Too few replicas can run, so there will probably be no quorum (unless the missing replicas never joined DTR).
+    // Just wait until the replicas answer. Their answers show whether they have a quorum.
     if (completeReplicas.length <= listListed(readReplicas(context)).length / 2) {
       // A replica that was declared lost, and that already runs without answering, will never answer. Do not wait for it.
       const givenUp = findRecord(context)?.givenUp ?? []
@@ -145,8 +144,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
     const members = Object.fromEntries(
       completeReplicas.flatMap(({ id }) => (mute.includes(id) ? [] : [[id, { fresh: true, present: true }]])),
     )
-    // Listing DTR's replicas needs a login, and a login needs both the load balancer and the UCP manager that verifies it.
-    // So the list of replicas is checked only if the load balancer and all managers will be running.
+    // Check DTR's list of replicas only if logins will work. Logins need the load balancer and the UCP managers to be running.
     const enginesToStart = findEnginesToStart(dtrTopology.topology, facts)
     const willManage = (host: HostName): boolean =>
       diagnoseHost(facts, host).runsAsManager ||
@@ -155,7 +153,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       isUcpBalancerUnreachable(dtrTopology.topology, facts) ||
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       diagnoseSwarm(fullTopology, facts).asleep.some(engine => engine.manager && !willManage(engine.host))
-    // Check the member list that each replica reports, because only the other replicas' lists reveal that a replica was removed.
+    // Ask every replica for its member list, because the removal of a replica shows only in the lists of the other replicas.
     const reporters = mayLoginFail ? [] : awaited
     const goal: readonly Check[] = [
       ...awaited.map(replica => ({ ...dtrPingQuery(replica), is: { database: true } })),
@@ -182,7 +180,7 @@ function keepStaleReplicasOff(
 
 /**
  * Keeps a plugin's quorum checks while the swarm has a leader.
- * A plan with these checks locks the managers, which keeps other runbook runs off the cluster.
+ * These checks also make the run lock the managers, so that no other run can change the cluster meanwhile.
  */
 function keepQuorumsIfSwarmHasLeader({ quorums }: ProductRecovery): NonNullable<ProductRecovery['quorums']> {
   return (topology, facts) =>

@@ -87,8 +87,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
       isActiveNode(facts, candidate) ||
       ['waiting', 'joining'].includes(diagnoseHost(facts, candidate).is) ||
       getHaltReason(facts, candidate) === 'pending'
-    // Skip managers that have formed a second swarm.
-    // `runbook recover site-rejoin` handles them, and compares the contents of the two swarms first.
+    // Skip the managers that have formed a second swarm. `runbook recover site-rejoin` compares the two swarms and handles them.
     const isInSecondSwarm = (manager: HostName): boolean =>
       wasGivenUp(facts, manager) && !wasGivenUp(facts, host) && diagnoseHost(facts, manager).seesLeader
     // A locked manager's state cannot be inspected, so only the operator may wipe it (RB0840).
@@ -104,7 +103,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
       ...listClusterManagers(topology).filter(manager => lostHosts.includes(manager)),
       ...succeeded.map(({ name }) => name),
     ]
-    // After the rebuild, a worker reconnects only if the surviving manager is in its list of managers. Wait for no other worker.
+    // Wait only for the workers that know the surviving manager. No other worker can reconnect after the rebuild.
     const workers = spec.workers.filter(worker => isWorkerOf(facts, worker, host))
     return chainSteps(after, [
       buildForceNewClusterStep(survivor, facts),
@@ -123,7 +122,7 @@ export function listSwarmQuorumRecoveries(
 ): readonly ProductRecovery[] {
   const recoveries = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
   const noFindings = () => []
-  // Check whether each stopped Docker Engine has a manager's state on disk, because starting it helps only if it has that state.
+  // Look for manager state on the disk of each stopped Docker Engine. Starting an engine without that state would not help.
   const listDataFolderQueries = (topology: Topology) =>
     getClusterSpec(withoutLostHosts(topology, lostHosts))?.managers.map(stoppedEngineQuery) ?? []
   return recoveries.map(recovery => {
@@ -189,8 +188,7 @@ export function checkNewClusterPreconditions(
   const gone = managers.members.map(({ host }) => host).filter(host => lost.includes(host))
   const findings = [
     ...checkFormerManagers(topology, context.facts),
-    // The playbook can allow a rebuild from outdated swarm state with `accept:`.
-    // The error is then downgraded, so that this recovery is still suggested.
+    // Still suggest this recovery if the playbook uses `accept:` to allow a rebuild from outdated swarm state.
     ...downgradeAcceptedFindings(topology, checkOnlyGivenUpManagersRun(topology, context.facts)),
   ]
   const withoutLeader = allManagers.filter(

@@ -15,20 +15,16 @@ export interface Recipe {
   readonly outline: readonly string[]
   readonly source: string
   /**
-   * True if this procedure restores a backup after a total loss. It has no steps of its own, and points to `runbook restore`.
-   * `runbook status` suggests it only after detecting lost data, because wiped hosts look just like new hosts that await
-   * installation.
+   * True if this procedure has no steps, and just refers the user to `runbook restore`.
+   * `runbook status` suggests it only if data is known to be lost, because a wiped host looks just like a new host.
    */
   readonly restores?: true
   /** Recovery procedures that are part of this one. They are not suggested separately when this one matches. */
   readonly includes?: readonly RecipeName[]
-  /**
-   * True if the general repair (`converge`) includes all steps of this procedure.
-   * This procedure is then not suggested as a follow-up to that repair.
-   */
+  /** True if the general repair (`converge`) already does this procedure's work, so that it need not be suggested afterwards. */
   readonly isPartOfConverge?: true
-  /** Returns the errors and warnings against running this recovery procedure; empty if it suits the state of the hosts. */
+  /** Returns the reasons against running this recovery, as errors and warnings. Empty if the recovery fits the situation. */
   readonly applies: (context: RecoveryContext) => readonly Finding[]
-  /** Returns the plugins (Docker, UCP, DTR…) that plan this recovery's steps instead of the steps of `runbook apply`. */
+  /** Returns the plugins (Docker, UCP, DTR…) that plan this recovery. */
   readonly products: (lostHosts: readonly HostName[]) => readonly Product[]
 }

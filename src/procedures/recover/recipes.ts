@@ -104,8 +104,8 @@ export function findApplicableRecoveryRecipes(
   const advisedCommands = listRemedies(diagnosis).map(remedy => remedy.repair?.(diagnosis))
   const recoverCommands = advisedCommands.filter(command => command?.verb === 'recover')
   const advisedRecipes = recoverCommands.flatMap(command => findRecipeByName(command.recipe) ?? [])
-  // The diagnosis never suggests `dc-loss`, which recovers a lost site's managers and replicas together, because `runbook repair`
-  // handles the two separately. So add `dc-loss` as a candidate whenever one of its parts is suggested.
+  // `dc-loss` recovers a lost site's managers and replicas in one go. The diagnosis only suggests the separate recoveries, which
+  // `runbook repair` uses. So add `dc-loss` whenever one of those is suggested.
   const mayBeSiteLoss = advisedRecipes.some(({ name }) => siteLoss.includes?.includes(name))
   const candidates = mayBeSiteLoss ? [siteLoss, ...advisedRecipes] : advisedRecipes
   const fitting = [...new Set(candidates)].filter(recipe => doesRecipeFit(recipe, context))

@@ -27,8 +27,8 @@ export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): 
 }
 
 /**
- * Adds a warning to a recovery procedure if a host still cannot access the storage.
- * Because of that warning, `runbook status` and `runbook repair` do not choose the procedure.
+ * Adds a warning to a recovery if a host still cannot access the storage.
+ * The warning keeps `runbook status` and `runbook repair` from choosing this recovery.
  */
 export function withWarningWhileStorageIsAway(
   recoveries: readonly ProductRecovery[],

@@ -21,8 +21,8 @@ export function listManagersOfOwnSwarm(
 }
 
 /**
- * Reports the data that would be lost by wiping the swarm state of managers that were declared lost.
- * These managers may still run a second swarm, whose contents are compared with the swarm on `primary`.
+ * Reports what would be lost by wiping the managers that were declared lost.
+ * They may still run a second swarm, so we compare its contents with the swarm on `primary`.
  */
 export function checkStateOfGivenUpManagers(
   topology: Topology,
@@ -72,9 +72,8 @@ const OWN_RECORD_OR_HELPER = /^(config runbook_volume_\d+|\w+ runbook-loader-\d+
 const RELEASE_RECORD = /^config (.+)_release_(\d+)(?:_done|_failed|_undone)?$/
 
 /**
- * True if a swarm object is runbook's own bookkeeping or a temporary helper, and so can be discarded with the second swarm. False
- * for a config that describes a release which is newer than any in the primary swarm, because it shows that somebody has deployed
- * to the second swarm.
+ * True if an object in the second swarm is safe to discard, because it is runbook's own bookkeeping or a temporary helper.
+ * The record of a newer release is not safe to discard, since it shows that somebody has deployed to the second swarm.
  */
 function isOwnLeftover(object: string, primaryObjects: readonly string[]): boolean {
   const [, stack, release] = RELEASE_RECORD.exec(object) ?? []

@@ -31,10 +31,7 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
   return verdict === 'lost' || verdict === 'unwell' || verdict === 'unknown'
 }
 
-/**
- * Rebuilds the swarm from one manager if the quorum is lost (like `ucp-quorum-loss`).
- * Otherwise it just removes the lost nodes (like `ucp-manager-loss`).
- */
+/** Removes the lost managers from the swarm. If the quorum is lost, rebuilds the swarm from one surviving manager. */
 function planManagers(lost: readonly HostName[]): StepPlanner {
   return context => {
     if (isBeforeFirstQuery(context.facts) || needsNewManagerCluster({ ...context, lost }))
@@ -45,10 +42,7 @@ function planManagers(lost: readonly HostName[]): StepPlanner {
   }
 }
 
-/**
- * Runs DTR's emergency repair if the quorum may be lost (like `dtr-majority-loss`).
- * Otherwise it just removes the lost replicas (like `dtr-node-loss`).
- */
+/** Removes the lost replicas from DTR. If the quorum may be lost, runs DTR's emergency repair. */
 function planReplicas(lost: readonly HostName[]): StepPlanner {
   return context => {
     const { topology, facts } = context
@@ -69,8 +63,8 @@ function planReplicas(lost: readonly HostName[]): StepPlanner {
 }
 
 /**
- * Recovers DTR. If the swarm had to be rebuilt, the swarm nodes of the lost replicas are removed afterwards, because by then the
- * new swarm has noticed that they are down.
+ * Recovers DTR. After a rebuild of the swarm, also removes the nodes of the lost replicas.
+ * That is done last, so that the new swarm has had time to notice that they are down.
  */
 function planReplicasThenTheirNodes(lost: readonly HostName[]): StepPlanner {
   return context => {

@@ -64,8 +64,8 @@ function planEngineStartsOfReturningHosts(lost: readonly HostName[]): StepPlanne
 }
 
 /**
- * Lists the hosts whose replicas DTR seems to have removed, as long as DTR's member list cannot be read.
- * Such a replica is not deleted until the member list confirms the removal.
+ * Lists the hosts whose replicas DTR has probably removed. Such a replica is not deleted until DTR's member list confirms that.
+ * The result is empty if the member list can be read.
  */
 function listHostsOfPossiblyDroppedReplicas(topology: Topology, facts: Facts): readonly HostName[] {
   const isListed = assessDtr({ topology, facts, lost: [] })?.membership.database === 'listed'
@@ -150,7 +150,7 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   const otherChecks = joinStep.requires.filter(
     ({ fact, host }) => fact !== notInForeignSwarmCheck.fact || host !== joinStep.host,
   )
-  // The step has no undo: leaving again would not bring the old swarm back, and would stop the tasks that the node has got since.
+  // This step has no undo. Leaving again would stop the node's new tasks, and would not bring the old swarm back.
   const { undo: _, ...irreversibleJoin } = joinStep
   return {
     ...irreversibleJoin,
@@ -210,7 +210,7 @@ function adaptRecoveryToSiteRejoin(recovery: ProductRecovery, lost: readonly Hos
     findings(topology, facts) {
       const spec = getClusterSection(topology)
       const context = { topology, facts, lost }
-      // Include removed workers, because the playbook may by now list a lost manager as a worker.
+      // Check removed workers too. A former manager may be listed as a worker in the playbook by now.
       const removed = [...listRemovedManagers(context), ...listRemovedWorkersStillConnected(context)]
       return spec
         ? checkStateOfGivenUpManagers(topology, facts, pickPrimaryManager(spec, facts), removed)

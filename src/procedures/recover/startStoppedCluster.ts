@@ -12,8 +12,8 @@ import { powerCut as startEnginesRecipe } from './powerCut.ts'
 import type { Recipe } from './recipe.ts'
 
 /**
- * Adds the user-defined steps that come before the start of Docker on the same host, since Docker may not start without them. The
- * other user-defined steps are planned and checked once the cluster runs, because only then can runbook see what they interrupt.
+ * Adds the user's steps that must run before Docker starts, since Docker may depend on them.
+ * The user's other steps wait until the cluster runs, because only then can runbook see what they would interrupt.
  */
 function withCustomStepsBeforeEngineStart(product: Product): Product {
   const applyProduct = products.find(other => other.name === product.name) ?? product
@@ -50,7 +50,7 @@ export function chooseRecipeToStartStoppedCluster(context: RecoveryContext): Rec
   const candidates = isBalancerStopped ? [startEnginesRecipe, startBalancersRecipe] : [startEnginesRecipe]
   const recipe = candidates.find(candidate => candidate.applies(context).length === 0)
   if (!recipe) return undefined
-  // Do not start the hosts of outdated DTR replicas yet. The next plan starts them, unless DTR has removed their replicas.
+  // Leave the hosts of outdated DTR replicas stopped for now. The next plan starts them if DTR still lists their replicas.
   const hostsToStartLater = listLaggingDtrWorkersToStartLast(topology, facts)
   return {
     ...recipe,

@@ -79,8 +79,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
       ),
       lostHosts,
     ),
-    // The steps test the storage that the playbook names.
-    // Passing 'repairStorage' adds the check that refuses this recovery if DTR actually uses a different storage.
+    // This recovery tests the storage in the playbook. 'repairStorage' adds a check that DTR really uses that storage.
     {
       ...buildDtrRecovery(lostHosts, ['repairStorage']),
       planner: planRestartsOfUnhealthyReplicas(lostHosts),

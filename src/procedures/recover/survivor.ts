@@ -45,8 +45,8 @@ export function listPossiblyNewest(
     (wasDropped(other) && !wasDropped(first)) ||
     (other.writtenSeconds ?? Infinity) < (first.writtenSeconds ?? 0)
   const rivals = others.filter(other => !isOlder(other))
-  // DTR confirms a write once a majority of the replicas has it. Suppose that at most a bare majority (such as 2 of 3) can have
-  // the latest writes. Then each of those replicas has every confirmed write, and it does not matter which of them is chosen.
+  // DTR confirms a write once a majority of the replicas has it. So if just a bare majority (such as 2 of 3) is up to date, each
+  // of those replicas has all confirmed writes, and any of them will do.
   const olderCount = others.length - rivals.length
   const haveAllWrites = members.length - olderCount <= countNeededMembers({}, members.length)
   return [first, ...(haveAllWrites && !wasDropped(first) ? [] : rivals)].map(({ replica }) => replica.host)

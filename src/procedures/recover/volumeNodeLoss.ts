@@ -63,8 +63,8 @@ function buildStartEmptyStep(topology: Topology, manager: HostName, { volumes, f
     kind: 'volume.startEmpty',
     title: `Start ${pins.map(({ service }) => service).join(', ')} on ${to}, without the data of ${names.join(', ')} on ${from}`,
     host: manager,
-    // Save the volume's new host only after the service has created the volume.
-    // A volume that is newer than this entry would be mistaken for an empty replacement of lost data.
+    // Record the volume's new host only after the service has created the volume.
+    // If the volume were newer than the record, runbook would think that its data had been lost.
     run: [buildPinOp(manager, pins), ...waits, buildRecordOp(manager, records.join(''))],
     goal: [{ ...volumeUsageQuery(topology, manager), is: { volumes: homes } }],
     takes: { p50Seconds: 15, p90Seconds: 180 },

@@ -21,8 +21,8 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
   applies: context => {
     const { topology, facts } = context
     const refuse = (reason: string) => refuseRecovery('worker-loss', reason)
-    // Consider only the workers that the swarm still lists. A removed worker may still be connected to removed managers, so the
-    // `site-rejoin` recovery starts it. A worker with a DTR replica has a separate recovery procedure too.
+    // Consider only the workers that are still in the swarm. Removed workers are handled by the `site-rejoin` recovery, because
+    // they may still be connected to removed managers. Workers with a DTR replica have their own recovery too.
     const down = listWanted({ members: listListed(readWorkers(context)) }, 'stopped', 'empty')
     const managers = readManagers(context)
     if (
@@ -36,8 +36,7 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
     const lost = locateVolumes(topology, facts).find(({ is }) => is === 'lost')
     return lost ? refuse(`volume ${lost.volume.name} is lost, and its service would start empty`) : []
   },
-  // This recovery treats no host as lost, and ignores the playbook's `absent:` list.
-  // So it removes a node from the swarm only if the node's host was reinstalled.
+  // This recovery removes only the old swarm nodes of reinstalled hosts. It ignores lost hosts and the playbook's `absent:` list.
   recoveryPerProduct: () =>
     reuseConvergeSteps(
       {

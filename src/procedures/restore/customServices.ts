@@ -86,9 +86,8 @@ export function withServiceRestore(products: readonly Product[], source: Restore
 }
 
 /**
- * Delays the user's final steps on client hosts (hosts that neither store a service's data nor take part in its quorum) until the
- * data has been restored. Those steps may set up a load balancer or an application, whose writes to the still empty service would
- * be lost.
+ * Makes a service's client hosts wait until its data is restored. A client host has neither data nor a vote in the quorum.
+ * The user's last steps there may start an application or a load balancer, whose writes to the empty service would be lost.
  */
 function withClientsAfterData(product: Product): Product {
   const { place } = product
@@ -197,8 +196,8 @@ const isLoadedWhileRunning = ({ data, members }: CustomService): boolean =>
   data?.live === true || members.every(member => getDataFolder(member) === undefined)
 
 /**
- * Builds the commands that block a service's ports for everybody except its members, which may connect from any of their
- * addresses. In 'strict' mode, a command fails if it cannot block the ports. Otherwise it carries on.
+ * Builds the commands that block a service's ports for everyone except its members.
+ * @param mode 'strict' to fail if the ports cannot be blocked
  */
 function buildClosePortsOps(service: CustomService, facts: Facts, mode: 'strict' | ''): readonly Op[] {
   const addresses = service.members.flatMap(({ host, address }) => [
@@ -209,9 +208,9 @@ function buildClosePortsOps(service: CustomService, facts: Facts, mode: 'strict'
 }
 
 /**
- * Returns the id under which the members track this restore's progress. If an interrupted restore has already loaded the same
- * backup with the same command, its id is reused. Only the last step then runs, so that whatever clients have written since is
- * kept. With `--service`, the restore always starts from the beginning.
+ * Returns the id under which the members track this restore's progress.
+ * If an interrupted restore has already loaded the same backup in the same way, its id is reused.
+ * That skips the loading, and so keeps what clients have written since. With `--service`, the restore always starts over.
  */
 function identifyRestore(service: CustomService, facts: Facts, { set, only }: RestoreSource) {
   const readProgress = (member: ServiceMember) =>
@@ -336,8 +335,8 @@ function buildSteps(
     goal: members.map(member => reaches('done', member)),
   })
   if (isLoaded) return { early: [], late: [start] }
-  // With `--service`, the service may still be working, so download the backup before stopping it, to shorten the downtime.
-  // Without that flag, the service has lost its data and must be stopped at once.
+  // With `--service`, the service may still be working. Download the backup before stopping it, to shorten the downtime.
+  // In other restores, the service has lost its data and is stopped at once.
   if (isStopped && source.only) {
     const restores = load.map(step => splitOffDownload(step, part.name))
     const downloads = restores.flatMap(({ download }) => download ?? [])
@@ -349,8 +348,8 @@ function buildSteps(
 }
 
 /**
- * True if none of the playbook's hosts has an address that is listed in the backup, so the services have moved to new machines.
- * The user's own steps must then run on the healthy hosts too, to give them the new addresses.
+ * True if the services have moved to new machines since the backup: none of the backed-up addresses is still in the playbook.
+ * The user's steps must then run on the healthy hosts too, to give them the new addresses.
  */
 export function haveServicesMoved({ hosts }: Topology, { set: { addresses } }: RestoreSource): boolean {
   return addresses !== undefined && !Object.values(hosts).some(({ address }) => addresses.includes(address))

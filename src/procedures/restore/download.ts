@@ -31,8 +31,8 @@ export function buildFetchVolumeOp(
 }
 
 /**
- * Builds the commands that download the backed-up images as images.tar. With restic, the layers may instead be written straight
- * into the registry's storage, and images.tar then contains only the links to them.
+ * Builds the commands that download the backed-up images as images.tar. restic may write the layers straight into the registry's
+ * storage. images.tar then contains only links to the layers.
  * @param storageArgs the arguments of fetchBlobs.sh
  */
 export function buildFetchImagesOps(

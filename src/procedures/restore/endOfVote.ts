@@ -7,8 +7,8 @@ import type { Check, Step } from '../../plan/step.ts'
 const isSameQueryOnAnyHost = (a: Check, b: Check): boolean => factKey({ ...a, host: b.host }) === factKey(b)
 
 /**
- * Adds to a step that demotes a lost manager the prediction that the node is no longer a manager. Without that prediction, the
- * plan's quorum calculation could miss the demotion, because it may ask a different manager about the node than the step does.
+ * Tells the planner that a lost manager no longer counts towards the quorum once it is demoted.
+ * The planner could miss this, because the quorum check and the demotion step may query different managers.
  */
 export function forecastVoteLossOfDemotedManager({ topology, facts }: Context, step: Step): Step {
   if (step.kind !== 'ucp.demote' && step.kind !== 'swarm.demote') return step

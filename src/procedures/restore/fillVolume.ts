@@ -49,8 +49,8 @@ const NO_COUNT_COMMAND = ''
 function findCommandsThatMadeDump({ decision: backupSettings }: Volume, { database }: StoredDataPart) {
   const areSettingsAsAtBackup = database === backupSettings?.database
   if (areSettingsAsAtBackup) return findDumpCommands(backupSettings)
-  // The volume's backup settings have changed since this dump was made, and the current load command could put the dump in the
-  // wrong place. So use the built-in commands for the dump's database type, if there are any.
+  // The backup settings have changed since this dump was made, so the current load command may not fit the dump.
+  // Use the built-in commands for the dump's database type, if there are any.
   const hasBuiltInCommands = database !== undefined
   return hasBuiltInCommands ? findDumpCommands({ database }) : undefined
 }
@@ -104,9 +104,9 @@ const RESTORE_SCRIPTS = {
 }
 
 /**
- * Returns the user that the service runs as, such as '1000:1000', if the new volume must be chowned to that user. The volume
- * would otherwise belong to the image's default user, and only root can change the owner. Returns undefined for a named volume
- * with user-supplied load commands, because such a volume may need the files that come with the image.
+ * Returns the user that must own the new volume, such as '1000:1000'. The service runs as that user, and cannot change the owner
+ * itself. A named volume with user-defined load commands keeps the image's default owner, because it may need the files that come
+ * with the image.
  */
 function findUserToChownVolumeTo({ spec }: VolumeUser, { volume, part }: VolumeRestore): string | undefined {
   const { User: user = '' } = spec.TaskTemplate.ContainerSpec
@@ -148,8 +148,8 @@ function buildStartLoaderOp(
 }
 
 /**
- * Decides whether to restart the database after loading a dump, since some loads take effect only after a restart. With
- * user-supplied load commands, a real restore skips the restart, because the real service starts on the data afterwards anyway.
+ * Decides whether to restart the database after loading a dump. Some dumps take effect only after a restart.
+ * After user-defined load commands, only a test restore restarts it. A real restore starts the real service afterwards anyway.
  */
 function chooseRestartAfterLoad({ part, isTrial }: VolumeRestore): 'restart' | 'ifUnhealthy' | '' {
   if (isTrial) return 'restart'

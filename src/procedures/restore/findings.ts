@@ -49,7 +49,7 @@ export function checkSwarmRestore(
 
 /**
  * Refuses the restore while a former manager is unreachable, because it may have newer swarm state than the backup.
- * A host that the playbook still lists under `hosts` has not been declared lost.
+ * The user can declare that manager lost by adding it to `absent.nodes`.
  */
 function checkSilentFormerManagers(
   topology: Topology,
@@ -115,8 +115,8 @@ export function checkPlaybookFitsBackup(
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
   if (restoresCluster) findings.push(...checkRaftLogIsNotPassedOver(topology, facts, backupSet))
-  // If the backup contains no images and the storage is local, the images exist only in a Docker volume that is named after the
-  // backed-up replica's id. So the playbook must keep that replica id.
+  // With local storage, DTR's images are in a Docker volume that is named after the replica's id.
+  // If the backup has no images, that volume is the only copy, so the playbook must keep the id.
   const needsOwnVolume = storage.kind === 'local' && backupSet.images?.kind !== 'copy' && !topology.original
   if (
     needsOwnVolume &&
@@ -138,10 +138,7 @@ export function checkPlaybookFitsBackup(
   return [...findings, ...(restoresRaftLog ? checkEngineVersion(topology, backupSet, facts) : [])]
 }
 
-/**
- * Reports a mismatch between the Docker Engine version of the backup and the version on the manager to be restored.
- * That is the installed version if it is kept, and otherwise the version in the playbook.
- */
+/** Reports if the swarm would be restored with a different Docker Engine version than it was backed up with. */
 function checkEngineVersion(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   const { host, clusterId } = backupSet.swarm
   if (backupSet.versions.engine === '' || getSwarmField(facts, host, 'clusterId') === clusterId) return []
@@ -177,8 +174,8 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
     const findings: Finding[] = []
     const { is } = diagnoseHost(facts, host)
     if (is === 'unknown' || is === 'unreadable' || is === 'asleep') {
-      // A manager that does not answer may still be in the old swarm, so report it.
-      // The manager being restored needs no report: the restore script itself refuses to run on a swarm member.
+      // Report a manager that does not answer, because it may still be in the old swarm.
+      // Skip the manager that we restore on, since the restore script checks that host itself.
       if (survivors.length === 0 && host !== restoredOn)
         findings.push(...reportUnresponsiveManager(host, facts))
     } else if (is !== 'empty') {

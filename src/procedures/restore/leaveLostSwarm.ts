@@ -25,8 +25,8 @@ export function isWorkerOfBackedUpManager(
 }
 
 /**
- * Like `isWorkerOfBackedUpManager`, but also true for a node that is still trying to reach its managers, for example because its
- * Docker Engine was restarted after the managers were lost.
+ * True if the node still tries to contact the backed-up manager. Unlike `isWorkerOfBackedUpManager`, this includes a node that is
+ * stuck connecting, for example because its Docker Engine was restarted after the managers were lost.
  */
 export function followsBackedUpManager(
   topology: Topology,
@@ -51,8 +51,8 @@ export function listNodesThatMustLeaveLostSwarm(
   if (!isOfSwarm(backupSet)) return []
   const isSwarmLost = managers.every(host => lacksManagerState(topology, facts, host))
   if (!isSwarmLost) return []
-  // Count a node as part of the lost swarm only if the backup or the playbook knows one of its managers.
-  // Otherwise it belongs to another swarm, even if that swarm's managers are unreachable.
+  // A node belongs to the lost swarm only if one of its managers is in the backup or the playbook.
+  // All other nodes belong to a foreign swarm, even if their managers are unreachable.
   const isOwnManager = (peer: string): boolean =>
     listManagersOfBackup(backupSet).some(manager => isPeerAt(manager, peer)) ||
     Object.hasOwn(topology.hosts, namePeer(topology, facts, peer))
@@ -65,8 +65,8 @@ export function listNodesThatMustLeaveLostSwarm(
   const mustLeave = (host: HostName) => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)
   if (needsNewSwarm(topology, facts, backupSet)) return [...managers, ...workers].filter(mustLeave)
   const reconnectsByItself = (host: HostName) => isWorkerOfBackedUpManager(topology, host, backupSet, facts)
-  // A node knows its managers only by their advertised IP addresses, and the backup may not contain those addresses.
-  // In that case, assume that each of the playbook's managers with a stopped Docker Engine belongs to the lost swarm.
+  // We recognize a node of the lost swarm by its managers' IP addresses, but the backup may lack those addresses.
+  // In that case, assume that every stopped manager in the playbook belongs to the lost swarm.
   const areAddressesKnown =
     backupSet.machines?.some(({ addresses }) => addresses !== undefined) === true ||
     (topology.swarm?.advertiseAddr === undefined &&

@@ -37,8 +37,7 @@ function isRestoreIntoNewStorage(topology: Topology, facts: Facts, { set }: Rest
   if (!(dtr ? set.dtr : set.registry)) return false
   if (findLostStorage(topology, facts)) return true
   if (!registry || isOfSwarm(set) || set.images?.kind !== 'copy') return false
-  // After a reboot or an interrupted restore, the registry hosts no longer report their old storage.
-  // So compare the playbook's storage with the storage named in the backup instead.
+  // Take the old storage from the backup. The registry hosts no longer report it after a reboot or an interrupted restore.
   const members = registry.hosts.flatMap(
     host => lookUpAnswer(registryMemberQuery(registry, host), facts) ?? [],
   )
@@ -51,8 +50,8 @@ function isRestoreIntoNewStorage(topology: Topology, facts: Facts, { set }: Rest
 }
 
 /**
- * Wraps a plugin of a full restore. If the registry has lost its storage and is restored into a new one, the plugin plans only
- * the steps that this switch needs. Otherwise the plugin is unchanged.
+ * Adapts a plugin for a restore into a new storage, after the registry has lost its old storage.
+ * The plugin then plans only the steps that the switch needs. Other restores are not affected.
  */
 export function withRestoreIntoNewStorage(product: Product, source: RestoreSource): Product {
   const isDue = (topology: Topology, facts: Facts) => isRestoreIntoNewStorage(topology, facts, source)
@@ -105,8 +104,8 @@ function planShare({ name, planners }: Product, context: Context, source: Restor
 }
 
 /**
- * Switching the storage makes DTR verify its logins with a single UCP manager. Returns true if the logins can go back to the load
- * balancer in the same plan, which requires that all hosts are reachable and that no certificate change is pending.
+ * True if this plan can send DTR's logins through the load balancer again.
+ * The storage switch points them at a single UCP manager.
  */
 function canBalanceLogins(topology: Topology, facts: Facts): boolean {
   const dtrTopology = asDtrTopology(topology)
@@ -121,8 +120,8 @@ const withoutSilentHosts = (topology: Topology, facts: Facts) =>
   withoutLostHosts(topology, listSilentHosts(topology, facts))
 
 /**
- * Returns a copy of the playbook without the unreachable hosts, and without the registry hosts that still have to be set up
- * again. A later plan of the repair sets up those registry hosts.
+ * Returns a copy of the playbook without the hosts that are unreachable or have lost their registry.
+ * A later plan of the repair sets up the missing registries.
  */
 function withSurvivorsOnly(topology: Topology, facts: Facts): Topology {
   const answering = withoutSilentHosts(topology, facts)
@@ -171,8 +170,7 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     requires: listFormerStorageIsEmptyChecks(topology, source),
     run: [registryScriptOp(detachScript, 'unmount', [], { timeoutSeconds: 150 })],
     goal: [],
-    // Tell the planner that after this step nothing is mounted, and that an earlier restore into the old storage no longer
-    // counts.
+    // Tell the planner that this step unmounts the old storage, so that images restored into it no longer count.
     afterwards: [sharedMountQuery(host), storedImagesQuery(topology, source.set.set, host) ?? []]
       .flat()
       .map(query => ({ ...query, is: null })),

@@ -24,8 +24,8 @@ import { buildCreateDefinitionsStep, listSavedDefinitions } from './undeclared.t
 import { findDtrMembership } from '../../diagnosis/dtrMembers.ts'
 
 /**
- * Tells the stacks which networks and configs the restore will create, so that the stacks can refer to them as external. For a
- * backup in the older format, the backed-up networks are instead added to the playbook's own networks, which are created first.
+ * Tells the stacks which networks and configs the restore will create, so that the stacks can use them as external objects.
+ * Older backups list their networks differently. Those are added to the playbook's own networks, which are created first.
  */
 export function withObjectsOfBackup(topology: Topology, facts: Facts, backupSet: BackupSet): Topology {
   const { swarm } = topology
@@ -68,8 +68,8 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
   }
   if (!ucp) return [...leaves, swarm, ...buildCreateDefinitionsStep(topology, source, swarm)]
   const network = keepsDtr ? [buildDtrNetworkStep(swarm)] : []
-  // A manager that was declared lost may still report the old swarm's DTR network.
-  // Declare that the network is gone once the new swarm exists, so that the step that creates it is not skipped.
+  // Tell the planner that the new swarm has no DTR network yet.
+  // A lost manager may still report the old network, and the step that creates the network would then be skipped.
   const lostNetworks = network.flatMap(({ goal }) => goal).map(check => ({ ...check, is: { names: [] } }))
   const restored = buildRestoreUcpStep(topology, ucp, source, network[0] ?? swarm, [], ucp.sans)
   const certificate = buildRenewCertificateStep(topology, ucp, facts, restored)

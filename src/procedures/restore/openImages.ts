@@ -51,14 +51,14 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
 }
 
 /**
- * Timeout for test-mounting the backup's old NFS export. It is short because a dead server adds this delay to every query. If a
- * slow server is mistaken for a dead one, `runbook status` reports that later (RB0560).
+ * Timeout for test-mounting the NFS export that was backed up. It is short, because a dead server delays every query by this
+ * much. If we wrongly give up on a slow server, `runbook status` reports that later (RB0560).
  */
 const MOUNT_SECONDS = 3
 
 /**
- * Lists the checks that the NFS export from which the backup was made has no images left.
- * Images there may be newer than the backup, so the backup must then not be restored into a different storage.
+ * Lists the checks that the old NFS export has no images left.
+ * Such images may be newer than the backup, so restoring into a different storage would lose them.
  */
 export function listFormerStorageIsEmptyChecks(
   topology: Topology,
@@ -98,8 +98,8 @@ export function checkRegistryRestore(
   }
   const snapshotTarget =
     images?.kind === 'snapshot' ? inspectSnapshotTarget(topology, facts, source).is : undefined
-  // The storage already has images. If a registry host is serving them, the restore just skips the snapshot. If no host is,
-  // refuse the restore.
+  // Never restore a snapshot over existing images. If a registry host serves those images, the snapshot is just skipped.
+  // If none does, the restore is refused.
   if (isRegistryOnly && snapshotTarget === 'filled' && listRegistryAccesses(topology, facts).length === 0) {
     const message = `the storage already contains images (seen from ${topology.registry.hosts[0] ?? ''})`
     const help =
@@ -126,8 +126,8 @@ export function checkFormerStorage(
 }
 
 /**
- * Turns off the check that new registry hosts use the same storage as the old hosts, provided that all old hosts are down.
- * Otherwise the dead hosts that the load balancers still list would keep the new hosts from starting on the restored images.
+ * Lets new registry hosts start on the restored images once all old hosts are down.
+ * The load balancers still list the dead hosts, so the usual check that all hosts share one storage would fail.
  */
 export function withoutGuardOfDeadMembers(product: Product, { set }: RestoreSource): Product {
   if (set.images?.kind !== 'copy') return product
@@ -143,8 +143,8 @@ export function withoutGuardOfDeadMembers(product: Product, { set }: RestoreSour
 }
 
 /**
- * Extends the registry's installation steps so that the images are restored before any registry host starts. The exception is a
- * snapshot of a storage that runbook can inspect only through a running registry: there, the hosts start first.
+ * Restores the images before any registry host starts. Some storages can be inspected only through a running registry.
+ * To restore a snapshot into such a storage, the hosts start first.
  */
 export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlanner): StepPlanner {
   return context => {
@@ -162,8 +162,8 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
       images?.kind === 'snapshot'
         ? buildSnapshotSteps(context.topology, context.facts, source, needs)
         : [buildImageRestoreStep(context, source, needs) ?? []].flat()
-    // Check again at run time that the old NFS export has no images, because new hosts can read it only once they have an NFS
-    // client. The check runs before the new export is mounted, because going back after that would take a storage migration.
+    // Check again at run time that the old NFS export has no images. New hosts could not read it during planning.
+    // Do so before the new export is mounted, because going back after that would take a storage migration.
     const isGone = listFormerStorageIsEmptyChecks(context.topology, source)
     const guard = (step: Step): Step => ({ ...step, requires: [...step.requires, ...isGone] })
     const preparations = earlierSteps.map(step => (step.kind === 'registry.mount' ? guard(step) : step))
@@ -191,8 +191,8 @@ function buildImageRestoreStep(
   const stored = lookUpAnswer(imagesQuery, facts)
   const isLossKnown =
     (findRecordedImageLoss(topology, facts) ?? describeSignOfRegistryWipe(topology, facts)) !== undefined
-  // Decide whether to add the backup's images to a storage that already has images. They are not added if only the swarm was lost
-  // and the registry survived, or if this backup was already restored and nothing has been lost since.
+  // Decide whether to add the backup's images to a storage that is not empty. That is unnecessary if the registry has survived
+  // the loss of the swarm. It is also unnecessary if an earlier restore of this backup is still intact.
   const isTopUp =
     stored === 'some' ? isLossKnown || !isOfSwarm(source.set) : stored === 'restored' && isLossKnown
   if (stored === 'some' && !isTopUp) return undefined

@@ -25,8 +25,8 @@ type SnapshotTarget =
   /** 'begun': an earlier restore of this snapshot was interrupted, so the images in the storage come from the snapshot. */
   | { readonly is: 'filled' | 'begun' }
   /**
-   * The storage may be empty, and the checks decide that at run time.
-   * They either read the storage directly ('storage'), or ask a registry host that is running by then ('member').
+   * We will find out at run time whether the storage is empty.
+   * The checks read the storage directly ('storage'), or ask a running registry host ('member').
    */
   | { readonly is: 'storage' | 'member'; readonly isEmpty: Check; readonly isFilled: Check }
 
@@ -70,9 +70,8 @@ export function inspectSnapshotTarget(
 }
 
 /**
- * Builds the two steps that restore an image snapshot. New hosts can see the storage only after the plan has mounted it. So the
- * first step checks again that the storage is empty, and writes a marker file. The second step restores the snapshot only if that
- * file exists.
+ * Builds the two steps that restore an image snapshot. The first step checks that the storage is empty, since new hosts could not
+ * see it during planning. The second step restores the snapshot only if the first has confirmed this with a marker file.
  */
 export function buildSnapshotSteps(
   topology: Topology,

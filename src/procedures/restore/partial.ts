@@ -66,8 +66,8 @@ export function createPartialRestore(source: RestoreSource, selection: ArchiveSe
 }
 
 /**
- * Defaults for the steps that restore one repository or one path. These steps have no "already done" check (`goal`), because only
- * the archive knows what is missing, and because repeating them is harmless.
+ * Defaults for the steps that restore one repository or one path.
+ * These steps always run, because we cannot know what is missing without reading the archive. Repeating them is harmless.
  */
 const partialDefaults = { ...imageRestoreDefaults, needs: [], goal: [], withinSeconds: 0 } as const
 

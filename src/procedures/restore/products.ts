@@ -100,7 +100,7 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   [loadBalancer.name, adaptBalancersToRestore],
   [dtrLogins.name, adaptDtrLoginsToRestore],
   [acceptance.name, adaptRegistrySmokeTestToRestore],
-  // This plugin reports broken images as errors. Those errors must not block a restore, whose purpose is to repair the images.
+  // Skip the check for broken images. Its errors would block the restore that is meant to repair those images.
   [inventory.name, disableProduct],
   [stacks.name, adaptStacksToRestore],
   [volumes.name, adaptVolumesToRestore],
@@ -145,8 +145,7 @@ function adaptToRepair(product: Product, source: RestoreSource): Product {
     hasClusterSurvived(topology, facts, source.set) ||
     (!topology.ucp && buildSwarmRestoredChecks(topology, source).every(check => checkHolds(check, facts)))
   return spareHealthyMembers(product, {
-    // If a Docker Engine upgrade was interrupted, leave the remaining hosts for `runbook apply` to upgrade.
-    // The exception is a restore of the swarm itself.
+    // Leave an interrupted Docker Engine upgrade for `runbook apply` to finish, unless the swarm itself is being restored.
     keepsEngines: (topology, facts) =>
       findOutdatedEngineHosts(topology, facts).some(host => isActiveNode(facts, host)) &&
       isSwarmWorking(topology, facts),
@@ -289,7 +288,7 @@ function restoreImagesOfSurvivingDtr(
   const hasMarker = ({ host }: ReplicaSpec): boolean =>
     target !== undefined && checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts)
   if (!hasUcpSurvived(topology, facts, source.set) && dtrTopology.dtr.replicas.some(hasMarker)) return []
-  // If the plan starts no DTR replica, the storage may not be mounted, unless it is a folder on the host (kind 'path').
+  // Only a running DTR replica is sure to have the storage mounted. A folder on the host (kind 'path') needs no replica.
   if (dtrSteps.length === 0 && topology.storage.kind !== 'path') return []
   const replica = chooseContactReplica(dtrTopology, facts)
   return buildRestoreImageSteps(context, source, replica, afterLast(dtrSteps, after))
@@ -310,10 +309,10 @@ function mustPostponeBalancers({ topology, facts }: Context): boolean {
 }
 
 /**
- * Keeps a restore from restarting working registry hosts with new settings, in two cases:
- * - If the load balancers cannot be updated yet, the hosts keep their port and scheme, or clients could not reach them.
- * - During `runbook repair`, the hosts keep their config files and users, unless the storage changes or a repaired host would
- *   start with a new secret.
+ * Keeps a restore from restarting working registry hosts with new settings.
+ * - A new port or scheme waits until the load balancers can be updated, because clients could not reach the hosts.
+ * - During `runbook repair`, new config files and users wait too. They are applied only if the storage changes, or if a
+ *   repaired host would start with a new secret.
  */
 function postponeRestartsOfServingMembers(
   context: Context,
@@ -335,7 +334,7 @@ function postponeRestartsOfServingMembers(
     ({ host }) => hasOldEndpoint || hasOutdatedFilesOrUsers(topology, spec, facts, host),
   )
   const findKept = ({ kind, host }: Step) => kind === 'registry.member' && kept.find(one => one.host === host)
-  // A registry host that does not have the test account yet would refuse the test push, so plan no step at all for that host.
+  // Plan no step for a registry host that lacks the test account, because it would refuse the test push.
   const refusesLogin = ({ host }: Step): boolean =>
     !hasOldEndpoint && lookUpAnswer(buildSeesTestImageCheck(topology, spec, host, host), facts) === 'down'
   return filterStepsKeepingDependencies(steps, step => !findKept(step) || !refusesLogin(step)).map(step => {
@@ -384,8 +383,8 @@ function isClusterFindingResolvedByRestore(
   facts: Facts,
 ) {
   const { host } = finding
-  // Ignore the "node of another cluster" error for nodes of the lost swarm. A surviving worker reconnects to the restored swarm,
-  // whose UCP agent then installs the right UCP version on it. The restore wipes the lost swarm's other nodes.
+  // Nodes of the lost swarm are not "nodes of another cluster". Surviving workers reconnect to the restored swarm, which installs
+  // the right UCP version on them. The restore wipes the other nodes.
   return (
     means(finding, 'nodeOfOtherCluster') &&
     host !== undefined &&
@@ -426,8 +425,8 @@ const isRegistryLeftForRepair = (context: Context, { set: backupSet }: RestoreSo
   mustDtrChangesWaitForUcp(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
 
 /**
- * Adapts the deployment of stacks for a restore. Restoring the swarm already brings back their services. The stacks are deployed
- * last, once the registry serves their images again.
+ * Adapts the deployment of stacks for a restore. The restored swarm already has their services.
+ * The stacks are deployed last, once the registry serves their images again.
  */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
   const notes = ["the stack's services are restored with the swarm, then updated to match the playbook"]

@@ -25,8 +25,8 @@ export function listFormerManagerQueries(topology: Topology, facts: Facts, backu
 }
 
 /**
- * Refuses to restore without the backed-up swarm state (the Raft log) if that state could be restored after all. That is the case
- * if the backed-up host still exists with the same name and address, and the playbook merely does not list it as a manager.
+ * Refuses to discard the backed-up swarm state (the Raft log) needlessly.
+ * If the backed-up host still exists with the same name and address, the user only has to list it as a manager again.
  */
 export function checkRaftLogIsNotPassedOver(
   topology: Topology,

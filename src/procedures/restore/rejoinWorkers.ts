@@ -32,8 +32,8 @@ export function listWipedWorkersSafeToRejoin(
   facts: Facts,
   { only: requested }: RestoreSource,
 ) {
-  // Rejoin no worker if the playbook has steps with `before:`.
-  // This restore does not run them, and the host may need them, for example to mount the disk for its volumes.
+  // Do not rejoin workers if the playbook has steps with `before:`, because this restore does not run those steps.
+  // A worker may depend on them, for example to mount the disk for its volumes.
   const customSteps = listStepEntries(topology.steps ?? [])
   const mayNeedCustomSetupFirst = customSteps.some(({ spec: { before: product } }) => product !== undefined)
   if (!requested || mayNeedCustomSetupFirst) return []

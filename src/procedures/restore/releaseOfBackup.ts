@@ -58,8 +58,8 @@ function findRunningTag(
 }
 
 /**
- * Returns the stack with each image tag replaced by the tag that its surviving tasks run, or else by the tag in the backup.
- * The repository part of each image name always comes from the playbook.
+ * Returns the stack with the image tags that it ran before the loss.
+ * The tags come from surviving tasks if possible, or else from the backup. The repository names always come from the playbook.
  */
 export function withReleaseOfBackup(
   topology: Topology,
@@ -78,8 +78,8 @@ export function withReleaseOfBackup(
     kept,
     (value, name) => findRunningTag(topology, written, name, survivors) ?? value,
   )
-  // Also keep the playbook's own value of each overridden variable.
-  // The first deployment then shows which variables were overridden, and the next `runbook apply` preserves the overrides.
+  // Remember the playbook's value of each overridden variable.
+  // That lets the next `runbook apply` recognize and keep the override.
   const ownValues = mapValues(
     filterByName(released, name => Object.hasOwn(current, name)),
     (value, name) => value || (written.variables[name] ?? ''),

@@ -52,7 +52,7 @@ export type StepReplacer = (
   step: Step,
 ) => readonly Step[] | undefined
 
-/** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
+/** Wraps a planner so that it plans restore steps in place of installation steps. Dependencies are updated to match. */
 export function replaceSteps(
   source: RestoreSource,
   planner: StepPlanner,
@@ -149,8 +149,8 @@ function moveToFront<Item>(items: readonly Item[], isFirst: (item: Item) => bool
 const VERDICTS_OF_RUNNING_DTR = ['healthy', 'degraded', 'unwell', 'ghost']
 
 /**
- * True if the snapshot of DTR's images must not be restored: DTR is running, and images pushed since the backup would be lost.
- * The exception is an interrupted restore, which may have started DTR and still needs the snapshot.
+ * True if restoring the image snapshot would destroy images that were pushed to the running DTR since the backup.
+ * An interrupted restore may have started DTR too, but then the snapshot is still needed.
  */
 export function mustSkipImageSnapshotRestore(
   topology: Topology,

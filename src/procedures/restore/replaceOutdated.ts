@@ -45,8 +45,8 @@ export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly Re
 }
 
 /**
- * Wraps a plugin so that the restore does not touch managers whose swarm state is older than the backup. Clients may have written
- * to those managers too, so `runbook recover site-rejoin` later compares the two swarms before it wipes them.
+ * Keeps the restore away from managers whose swarm state is older than the backup. Clients may have written to them too.
+ * `runbook recover site-rejoin` later compares the two swarms before it wipes those managers.
  */
 export function leaveOutOutdatedManagers(product: Product, backupSet: BackupSet): Product {
   if (product.place || backupSet.swarm.withoutManagers === undefined) return product

@@ -19,8 +19,8 @@ import { nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 import { managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 
 /**
- * Works out which parts of a cluster (the swarm, UCP, DTR) have survived.
- * A restore brings back only the lost parts, and a surviving part may have changed in any way since the backup.
+ * Works out which parts of a cluster (the swarm, UCP, DTR) have survived. A restore brings back only the lost parts.
+ * The surviving parts may have changed since the backup.
  */
 
 /** True if UCP still runs in the swarm that was backed up, and that swarm has a leader. */
@@ -33,11 +33,7 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: Backu
   )
 }
 
-/**
- * True if a volume is missing, and must be restored into the running swarm without restoring the swarm itself.
- * With UCP, that is the case if UCP has survived.
- * Without UCP, it is the case if the swarm works without the backed-up manager, or was newly created.
- */
+/** True if missing volumes must be restored into a swarm that is already running, so that the swarm itself needs no restore. */
 export function mustRestoreVolumesIntoRunningSwarm(
   topology: Topology,
   facts: Facts,
@@ -55,7 +51,7 @@ export function mustRestoreVolumesIntoRunningSwarm(
   return mustKeepSwarm && listMissingVolumes(topology, facts).some(({ volume }) => isInBackup(volume))
 }
 
-/** True if a plain swarm (without UCP) has a quorum, although the restore cannot use the backed-up Raft log. */
+/** True if a swarm without UCP is working, even though its backed-up state (the Raft log) cannot be restored. */
 function worksWithoutRaftLog(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const working = findManagersWithQuorum(topology.swarm?.managers ?? [], facts)
   return (

@@ -89,7 +89,7 @@ export interface RestoreSource {
 /** Marks a step's note that says where replaced data is kept. The restore's summary repeats every note with this phrase. */
 export const SET_ASIDE = 'is set aside as'
 
-/** Starts a step's note about old data that stays on a host but is no longer used. The restore's summary repeats such notes. */
+/** Prefix of a step's note about unused old data that stays on a host. The restore's summary repeats such notes. */
 export const LEFT_BEHIND = 'is left behind:'
 
 export const SEE_OTHER_SETS = '`runbook backup list FILE` shows which backups have it'
@@ -214,7 +214,7 @@ export function buildSwarmRestoredChecks(topology: Topology, source: RestoreSour
   const folder = restoreFolderOf(source)
   const working = { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) }
   const hasLeaderCheck = { fact: 'docker.swarm', host, is: working }
-  // A leader does not prove that the Raft snapshot was taken and dead nodes were removed. With UCP, the next step does both.
+  // Even with a leader, the restore must still take a Raft snapshot and remove dead nodes. With UCP, the next step does both.
   const doesUcpRestoreFinishSwarm = topology.ucp !== undefined
   if (doesUcpRestoreFinishSwarm) return [hasLeaderCheck]
   const markers = [RESTORING_MARKER, FINISHING_MARKER].map(marker => `${folder}/${marker}`)
@@ -366,7 +366,7 @@ export function buildRequireDiskSpaceOp(folder: string, neededMb = 0): Op {
   return scriptOp(REQUIRE_DISK_SPACE, 'runbook-restore-room', args, ARCHIVE_TIMEOUT_SECONDS)
 }
 
-/** Returns the playbook's snapshot restore command. The backup's is not trusted: anyone who can write the store controls it. */
+/** Returns the playbook's snapshot restore command. The backup has a copy, but anyone with write access could have changed it. */
 export function findSnapshotRestore({ backup }: Topology) {
   return backup?.images?.kind === 'snapshot' ? backup.images : undefined
 }
@@ -410,8 +410,8 @@ function buildDtrRestoreStorageFlags({ storage, dtr }: Topology): readonly strin
 }
 
 /**
- * Adds a step that attaches an NFS export with mount options to the restored DTR, since only `dtr reconfigure` accepts them.
- * Until then the replica is kept out of the load balancer: it has no images, and pushes would end up on its local disk.
+ * Adds a step that attaches the NFS export to the restored DTR. This is needed because `dtr restore` accepts no mount options.
+ * Until then, the replica gets no clients: it has no images, and pushes would end up on its local disk.
  */
 export function withNfsExport({ topology, facts }: Context, restored: Step): readonly Step[] {
   const dtrTopology = asDtrTopology(topology)

@@ -11,10 +11,7 @@ import {
 } from '../../products/dtr/storageLocation.ts'
 import { STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
 
-/**
- * A backup without images relies on the images still being in DTR's old storage.
- * Reports an error if the playbook names a different storage.
- */
+/** Reports an error if the backup has no images and the playbook names a new storage. The images are still in DTR's old storage. */
 export function checkRestoreStorage(
   topology: Topology,
   backupSet: BackupSet,

@@ -42,9 +42,8 @@ export function summarizeRestore(
   const contents = listContents(source, pending)
   const restored = contents.filter(({ isRestored }) => isRestored).map(({ name }) => name)
   const untouched = contents.filter(({ isRestored }) => !isRestored).map(({ name }) => name)
-  // Two kinds of deleting steps are not reported as replacing data.
-  // A join makes a surviving worker leave its swarm only if the backup does not know the worker, and the plan already shows that.
-  // `dtr.remove` runs on another replica's host, whose data stays.
+  // Leave two kinds of steps out of the list of deleted data. A join wipes only a worker that is unknown to the backup, which the
+  // plan already shows. `dtr.remove` deletes nothing on the host where it runs.
   const deleted = pending
     .filter(step => !isJoinStep(step) && step.kind !== 'dtr.remove')
     .flatMap(step => listDeletions(step).map(data => ({ data, host: step.host })))
@@ -68,8 +67,8 @@ export function summarizeRestore(
 }
 
 /**
- * Returns the names of the registry and volumes that this restore can bring back: those that were requested, and that exist in
- * both the backup and the playbook.
+ * Returns the names of the registry and volumes that this restore can bring back.
+ * They must be in both the backup and the playbook.
  */
 export function listRestorableData(
   topology: Topology,

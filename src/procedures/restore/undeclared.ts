@@ -52,8 +52,8 @@ function listVolumeCopyQueries(topology: Topology, { swarm: { services = {} } }:
 }
 
 /**
- * Decides where to recreate a manually created service.
- * Returns the node to pin it to (`pin`) if only that node has its data, or the reason why it must not be started (`obstacle`).
+ * Decides where to recreate a service that was created by hand. Returns `pin` if just one node has its data.
+ * Returns `obstacle` if the service must not be started.
  */
 function placeService(
   topology: Topology,
@@ -108,8 +108,8 @@ export function nameCreatedObjects(steps: readonly Step[], { swarm }: BackupSet)
 }
 
 /**
- * Builds the step that recreates swarm objects from the backup. The step has no success check (`goal`), because an object that
- * cannot be created must not fail the restore. It saves a list of the missing objects instead, which `runbook status` reports.
+ * Builds the step that recreates swarm objects from the backup. An object that cannot be created must not fail the restore, so
+ * the step has no success check. It saves a list of the missing objects, which `runbook status` reports.
  */
 function buildCreateStep(
   source: RestoreSource,

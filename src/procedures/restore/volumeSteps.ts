@@ -73,15 +73,15 @@ export function buildVolumeRestoreSteps(
     locateVolumes(topology, facts).flatMap(one => (one.is === 'home' && !source.only ? one : [])),
   ).filter(({ spec }) => held.includes(spec.Name))
   const services = [...listServicesToStopForRestore(targets), ...leftStopped]
-  // After a failed restore, the services are restarted only if no volume was lost. Otherwise they would start without their data.
+  // If the restore fails, restart the services only if all their volumes still have the old data.
   const hasData = targets.every(({ located }) => located.is === 'home')
   // Disk space on a node without an engine is checked later, when its volume is restored.
   const measurable = loaded.filter(
     ({ located, host }) => located.is !== 'none' && lookUpAnswer(volumeCopiesQuery(topology, host), facts),
   )
   const restores = targets.map(target => {
-    // With `--volume`, the services may still be working, so download the backup before stopping them, to shorten the downtime.
-    // A full restore covers only lost volumes, whose services must be stopped at once.
+    // With `--volume`, the services may still be working. Download the backup before stopping them, to shorten the downtime.
+    // In a full restore, the services have lost their data and are stopped at once.
     const downloadsFirst = source.only !== undefined && measurable.includes(target)
     const step = buildRestoreStep(topology, facts, source, manager, target, downloadsFirst)
     return downloadsFirst
@@ -138,8 +138,8 @@ function withAnonymousVolumesSetAside(
 }
 
 /**
- * True if the target host already has newer data than the backup, so that nothing needs to be loaded. That happens if the volume
- * has moved to this host since the backup, or if it moved away, was lost at its new host, and left the original here.
+ * True if the target host already has newer data than the backup, so that nothing needs to be loaded. The volume may have moved
+ * to this host since the backup. Or it moved away and was lost there, and this host still has the original.
  */
 function canKeepCopyOnTarget(topology: Topology, facts: Facts, target: VolumeTarget): boolean {
   const { located, hasMovedHere: hasMovedHereSinceBackup } = target
@@ -157,8 +157,8 @@ function stillHasOriginalOfBackup(topology: Topology, facts: Facts, { volume, pa
 }
 
 /**
- * Lists the services to stop for a restore. Until its volume has been replaced, a service stays pinned to the host with the old
- * data, so that it can be restarted there if the restore fails.
+ * Lists the services to stop for a restore. Each stays pinned to the host with its old data until the volume is replaced.
+ * That lets it restart there if the restore fails.
  */
 export function listServicesToStopForRestore(targets: readonly VolumeTarget[]): readonly ServiceToStop[] {
   const locations = targets.map(({ located, volume, host: targetHost }) => {
@@ -250,7 +250,7 @@ function buildRestoreStep(
     needs: [],
     run: [
       hold,
-      // Do not clear the staging volume if an earlier step has already had restic download the files into it.
+      // Do not clear the staging volume if restic has already downloaded the files into it.
       ...(isDownloaded && part.snapshot?.kind === 'folder'
         ? []
         : [buildPrepareStagingOp(source, target, isDownloaded)]),

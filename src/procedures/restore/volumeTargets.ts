@@ -172,10 +172,7 @@ function explainWhyServiceWouldLackOtherVolume(
   }
 }
 
-/**
- * Refuses to load a dump if another writable mount lies inside the volume's folder.
- * The temporary service that loads the dump gets that mount read-only.
- */
+/** Refuses to load a dump if another writable mount is nested inside the volume. That mount would be read-only during the load. */
 function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): readonly Finding[] {
   if (part.how !== 'dump') return []
   const mounts = findDumpingService(volume)?.spec.TaskTemplate.ContainerSpec.Mounts ?? []
@@ -191,10 +188,7 @@ function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): read
   })
 }
 
-/**
- * True if the host's Docker Engine cannot say whether it has the volume.
- * `findCopy` returns undefined in that case, and null if the engine says that the volume does not exist.
- */
+/** True if the host's Docker Engine did not say whether it has the volume. `findCopy` returns null for a definite "no". */
 const isEngineSilentOnVolume = (topology: Topology, facts: Facts, { volume }: Located, host: HostName) =>
   isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
 
@@ -208,8 +202,7 @@ function findHostWithUnreadableCopy(
 ): HostName | undefined {
   const isNewMachine = (host: HostName) => diagnoseHost(facts, host).is === 'empty'
   const hasNoSwarm = isSwarmLost(topology, facts)
-  // A host that the playbook no longer lists as a worker still has its volumes.
-  // Only the lost swarm knew which volumes were there, so check such hosts too.
+  // Check former workers too. They still have their volumes, and only the lost swarm knew which volumes those are.
   const spares = hasNoSwarm ? listSpareHosts(topology) : []
   const formerWorkers = spares.filter(host => !hasManagerState(facts, host))
   const possibleHosts = hasNoSwarm ? [...eligibleHosts, ...formerWorkers] : []
@@ -222,8 +215,8 @@ function findHostWithUnreadableCopy(
 }
 
 /**
- * Returns the Unix time, in seconds, after which a newly created copy of a volume counts as newer than the backup.
- * It allows for clock skew, because the backup's upload and the volume's creation are timed by different machines.
+ * Returns the time (Unix seconds) after which a volume counts as newer than the backup.
+ * It allows for clock skew, because different machines record the backup's upload and the volume's creation.
  */
 function getCutoffForNewerCopies(
   { born: volumeCreatedAt = 0 }: StoredDataPart,
@@ -236,8 +229,8 @@ function getCutoffForNewerCopies(
 }
 
 /**
- * After the loss of a swarm, finds a surviving host whose copy of a volume is newer than the backup.
- * That is either the host on which the volume was backed up, or a host to which the volume has moved since.
+ * After the loss of a swarm, finds a surviving host that has newer data for a volume than the backup.
+ * The volume may still be on its original host, or may have moved since the backup.
  */
 function findHostWithNewerDataThanBackup(
   topology: Topology,
@@ -259,7 +252,7 @@ function findHostWithNewerDataThanBackup(
 
 /**
  * Lists the nodes onto which a volume can be restored.
- * With `--volume`, wiped workers, which would have to rejoin the swarm first, are listed only if no active node fits.
+ * With `--volume`, a wiped worker is the last resort, because it has to rejoin the swarm first.
  */
 function listHostsForVolume(topology: Topology, facts: Facts, { volume }: Located, source: RestoreSource) {
   const manager = pickStackManager(topology, facts)

@@ -108,8 +108,8 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
 }
 
 /**
- * Adapts the final wait for the stacks' `client` checks to a restore. A stack is skipped if it first needs a command such as a
- * database migration. During `runbook repair` the whole wait is skipped, because the repair runs these checks itself.
+ * Adapts the final test requests to the stacks (their `client` checks) for a restore. Stacks that still need a command, such as a
+ * database migration, are not tested. `runbook repair` skips this, because it runs the tests itself.
  */
 export function adaptStackClientsToRestore(product: Product, { isStage, only, set }: RestoreSource): Product {
   if (isStage) return disableProduct(product)
@@ -189,8 +189,8 @@ function listServicesPlacedAwayFromData(
 }
 
 /**
- * Refuses a restore that would deploy a service on a node other than the one that holds its intact volume. This concerns only
- * services that are no longer deployed, because they have no running version that the restore could keep instead.
+ * Refuses a restore that would deploy a service away from the node with its intact volume.
+ * Services that are still deployed are not checked, because the restore can leave them as they are.
  */
 function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): readonly Finding[] {
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
@@ -244,10 +244,10 @@ const hasKeptValues = (stack: StackSpec, { overridden = {} }: RestoreSource['set
   (stack.keep?.replicas ?? []).length > 0
 
 /**
- * Lists the stacks that a restore must not deploy, because deploying them would do one of the following:
- * - start services before their data is restored, or on a node that lacks the data
+ * Lists the stacks that a restore must not deploy. A deployment is unsafe if it would:
+ * - start a service without its data
  * - apply a pending playbook edit
- * - overwrite values that exist only in the swarm (such as overridden variables), which cannot be read until the swarm is back
+ * - overwrite values that only the swarm has, such as overridden variables. We cannot read those until the swarm is back.
  */
 function listStacksUnsafeToRedeploy(
   topology: Topology,

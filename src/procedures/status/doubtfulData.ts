@@ -29,8 +29,8 @@ export function checkCaveats(topology: Topology, caveats: readonly Caveat[]): re
 }
 
 /**
- * Returns the warnings to attach to the parts of a new backup that may be incomplete, so that a restore prefers an older backup.
- * A part gets no warning if no older backup has a better copy of it.
+ * Flags the parts of a new backup that may be incomplete, so that a restore prefers an older backup.
+ * A part is flagged only if an older backup has a better copy of it.
  */
 export function listMarksOfDoubts(
   topology: Topology,

@@ -81,8 +81,8 @@ export function buildFailingMemberRows(topology: Topology, facts: Facts): readon
 }
 
 /**
- * Wraps the health check of a registry endpoint so that it also uses the tests of each registry host.
- * A single test request through the load balancer is not enough, because it reaches a working or a broken host by chance.
+ * Adds the test results of the individual registry hosts to the registry's health.
+ * One request through the load balancer is not enough, because it may hit a working host by chance.
  */
 export function withTestsOfMembers(
   topology: Topology,

@@ -67,8 +67,8 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
 }
 
 export function listStorageProblems(topology: Topology, facts: Facts): readonly Problem[] {
-  // Report storage errors only if they make the registry fail.
-  // Otherwise the cause may just be a new host without a storage client.
+  // Report storage errors only if the registry is failing.
+  // A new host also gets such errors until its storage client is installed.
   const isRegistryFailingOnStorage = topology.dtr
     ? isDtrStorageFailing({ topology, facts, lost: [] })
     : readRegistryMembers({ topology, facts, lost: [] }).isBlocked

@@ -23,8 +23,8 @@ import { listDatabases } from '../../products/volumes/declared.ts'
 import { nameStackCertificate } from './certificates.ts'
 
 /**
- * Lists the image versions that a restore has rolled back and that still need to be deployed again, as `IMAGE of SERVICE`.
- * An entry disappears once that image has been deployed again, or once the service no longer runs the restored image.
+ * Lists the images that a restore has rolled back, as `IMAGE of SERVICE`, so that the user can deploy them again.
+ * An entry disappears once the service has moved on from the restored image.
  */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
   const backupRecords = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
@@ -85,8 +85,7 @@ function isServiceDown({ wanted: declared, progress, difference }: ServiceObserv
   if (!isDeployed) return true
   if (!progress || countServingTasks(progress) !== 0) return false
   const swarmExpectsTasks = progress.wanted > 0
-  // A service that is scaled to 0 counts as down if the playbook wants replicas.
-  // If an autoscaler controls the number of replicas, 0 is not a difference from the playbook, so the service is not down.
+  // A service with 0 replicas is down if the playbook wants more. That does not apply if an autoscaler sets the number.
   const playbookExpectsTasks = (declared.spec.Mode.Replicated?.Replicas ?? 0) > 0
   const differsFromPlaybook = difference.changes.length > 0
   return swarmExpectsTasks || (playbookExpectsTasks && differsFromPlaybook)

@@ -30,7 +30,7 @@ import type { Group } from '../../diagnosis/nextMove.ts'
 import { listUcpDatabasesWithoutQuorum } from '../../diagnosis/ucpGroup.ts'
 import { listMemberProblems } from './members.ts'
 
-/** Counts the members of the quorum that tolerates the fewest further failures. */
+/** Returns the member counts of the weakest quorum, that is, the one that can lose the fewest members. */
 export function countMembers(noun: string, quorums: readonly Quorum[], facts: Facts): { members?: Members } {
   const [weakest] = quorums.map(quorum => countQuorum(quorum, facts)).sort((a, b) => a.spare - b.spare)
   if (!weakest || weakest.members === 0) return {}
@@ -96,8 +96,8 @@ export function listSwarmDataItems(topology: Topology): readonly DataItem[] {
   const judge: DataItem['judge'] = facts => {
     const { quorum, orphans } = diagnoseSwarm(topology, facts)
     if (getClusterSpec(topology)?.managers.some(host => hasManagerState(facts, host))) return 'there'
-    // If a host that is not one of the playbook's managers has swarm state, that state may belong to this swarm or to an older
-    // one. So it is unknown whether the data is lost.
+    // Some other host may still have swarm state.
+    // We cannot tell whether that state is from this swarm, so the data may not be lost.
     if (quorum !== 'absent' || isSwarmStateOnAnyHost(topology, facts)) return 'unknown'
     return orphans.length > 0 ? 'lost' : 'absent'
   }
@@ -107,7 +107,7 @@ export function listSwarmDataItems(topology: Topology): readonly DataItem[] {
 
 export function listSwarmProblems(topology: Topology, facts: Facts, ucp: Group): readonly Problem[] {
   const swarm = diagnoseSwarm(topology, facts)
-  // Without a leader, UCP's databases cannot work.
+  // Report UCP's databases only if the swarm has a leader. Without a leader, they are bound to fail.
   const lostDatabases = swarm.quorum === 'held' ? listUcpDatabasesWithoutQuorum(topology, facts) : []
   return [
     ...listDeadUnlistedNodes(topology, facts).map(host => ({

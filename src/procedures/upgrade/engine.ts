@@ -110,8 +110,8 @@ function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, i
     timeoutSeconds: 60,
     ...(primary !== host && { on: primary }),
   })
-  // A node stays drained until Docker's last restart, so that its tasks stop only once. A DTR replica's node is active
-  // again before that, because the replica's containers cannot attach to their overlay network on a drained node.
+  // Keep the node drained until Docker's last restart, so that its tasks stop only once. A node with a DTR replica is activated
+  // earlier, because DTR's containers cannot attach to their overlay network on a drained node.
   const hasDtrReplica = topology.dtr?.replicas.some(replica => replica.host === host) === true
   return {
     preconditions: [

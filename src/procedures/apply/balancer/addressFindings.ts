@@ -71,8 +71,8 @@ function reportAddressConflictsOnHost(
       'if a former load balancer has the address, run `runbook apply FILE --prune`. Otherwise choose a free address, or wait a minute if this address was just released'
     findings.push(createFinding('RB0635', path, message, help))
   }
-  // If the host has the shared IP address without keepalived, someone has set it as a static address.
-  // A missing keepalived.conf does not prove that: keepalived may still be running after the file was deleted.
+  // Detect a virtual IP that someone has configured as a static address.
+  // Check that keepalived is really stopped, because it keeps running after its config file is deleted.
   const isRunning = checkHolds({ ...serviceRunningCheck(host, 'keepalived'), is: { active: true } }, facts)
   if (config === null && !isRunning && lookUpAnswer(holdsAddressQuery(address, host), facts)?.holds) {
     const message = `${host} has ${address.ip} as a static address, so keepalived could not move it`
@@ -101,8 +101,8 @@ export function listQueriesForGivenUpBalancers(topology: Topology, facts: Facts)
 }
 
 /**
- * Reports hosts that are no longer load balancers but still run keepalived, unless this plan stops it (`--prune`).
- * The finding is only a warning if the playbook has no shared address, since no client should rely on one then.
+ * Reports former load balancers that still run keepalived. `--prune` stops keepalived there.
+ * If the playbook has no virtual IP, no client should rely on one, so this is only a warning.
  */
 function reportFormerBalancers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   // Skip the load balancers that `runbook repair` has declared lost. If such a host comes back, `runbook status` reports it.

@@ -37,8 +37,8 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
 }
 
 /**
- * Reports configuration files that `apply` would overwrite. A file that runbook did not write may serve other sites, so it is an
- * error. A manual edit of runbook's own file is only a warning.
+ * Reports load balancer configuration that `runbook apply` would overwrite. A file that runbook did not write is an error,
+ * because it may serve other sites. A manual edit of runbook's own file is a warning.
  */
 function checkHandEditedConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)

@@ -4,7 +4,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { balancerQuery } from '../../../products/balancer/facts.ts'
 import { balancerPrograms } from '../../../products/balancer/programs.ts'
 
-/** Time until keepalived can take over the address: two passed checks, a second apart, and three missed advertisements. */
+/** Time that keepalived needs to take over the virtual IP: two health checks one second apart, plus three missed VRRP messages. */
 const TAKEOVER_SECONDS = 6
 
 /** Lists the units that each load balancer depends on: its proxy, and keepalived if the balancers share an address. */

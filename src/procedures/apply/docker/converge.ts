@@ -93,8 +93,8 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
 const START_TIMEOUT_SECONDS = 600
 
 /**
- * Builds a check that always passes. It exists for its side effect: the planner runs the query of every check, and this query
- * reads Docker's data folder while Docker is stopped.
+ * Makes the planner read Docker's data folder while Docker is stopped.
+ * The planner runs the query of every check, so we wrap this query in a check that always passes.
  */
 function buildCheckThatOnlyReadsDataFolder(host: HostName): Check {
   return { ...stoppedEngineQuery(host), is: {} }

@@ -9,8 +9,8 @@ import { buildWipeReplicaOp } from '../../../products/dtr/commands.ts'
 import { asDtrTopology, dtrMemberQuery } from '../../../products/dtr/queries.ts'
 
 /**
- * A host with Docker stopped may still hold a replica that DTR has dropped from its cluster.
- * Returns true if `runbook apply` may delete every such replica, and can then reuse the hosts without a separate recovery.
+ * True if `runbook apply` may delete the outdated DTR replicas on hosts where Docker is stopped. A replica is outdated if DTR has
+ * removed it from the cluster. After the deletion, the hosts can be reused without a separate recovery.
  */
 export function mayDeleteDroppedReplicas(topology: Topology, facts: Facts): boolean {
   const dtrTopology = asDtrTopology(topology)
@@ -27,9 +27,9 @@ export function mayDeleteDroppedReplicas(topology: Topology, facts: Facts): bool
 }
 
 /**
- * Starting Docker on a host also starts any old replica there that DTR has dropped from its cluster. Two such replicas must never
- * run together, so this changes the start steps to run one host at a time and to delete the host's old replica right away. In
- * case a run was interrupted, each step begins by deleting the old replicas that may be running on other hosts.
+ * Makes the steps that start Docker also delete the host's outdated DTR replica, which starts together with Docker.
+ * Two outdated replicas must never run at once, so the steps handle one host at a time.
+ * Each step first deletes any such replica that an interrupted run has left running on another host.
  */
 export function deleteDroppedReplicasAtStart(
   steps: readonly Step[],

@@ -103,7 +103,7 @@ function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Fi
   return [createFinding('RB0825', VERSION_PATH, message, help)]
 }
 
-/** Warns of the services that use Docker's API before an upgrade to Engine 29, which refuses old versions of that API. */
+/** Warns that an upgrade to Docker Engine 29 may break services that use Docker's API. Engine 29 rejects old API versions. */
 function checkOldApiClients(topology: Topology, facts: Facts): readonly Finding[] {
   const { docker } = topology
   if (!docker.install || !isVersionAtLeast(docker.version, '29')) return []

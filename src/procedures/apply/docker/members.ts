@@ -78,8 +78,8 @@ function planUnlockAfterRestart(
   managers: readonly HostName[],
 ): Pick<RestartRules, 'rejoin' | 'autolockKey'> {
   const hasAutolockAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
-  // Autolock applies to the whole swarm, but the planner expects the step that turns it on to change the settings of just one
-  // manager. It is therefore enough if any manager has the setting.
+  // Autolock is a swarm-wide setting, so it is on if any manager has it.
+  // We must ask all managers, because the planner predicts the new setting for just one of them.
   const hasAutolock = managers.some(
     manager =>
       lookUpAnswer(swarmSettingsQuery(manager), facts)?.autolock ?? getSwarmField(facts, manager, 'autolock'),

@@ -30,8 +30,8 @@ function needsActiveNode({ kind, host: stepHost, run }: Step, { host, replica }:
 }
 
 /**
- * Lets each step first activate the drained or paused nodes on which it starts containers of DTR. The activation is part of
- * the step, so a node whose replica needs nothing stays as its operator has left it.
+ * Makes each step activate a drained or paused node before it starts DTR's containers there.
+ * The activation is not a separate step, so a node stays drained if its replica needs no work.
  */
 export function withNodesActivated(
   steps: readonly Step[],

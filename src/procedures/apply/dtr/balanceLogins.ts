@@ -115,8 +115,8 @@ function hasTracesOfEarlierDtrInstall({ topology, dtr }: DtrTopology, facts: Fac
 }
 
 /**
- * Lists the checks that pass if the DTR replicas still cannot reach UCP through the load balancer.
- * The step that sends DTR's logins through the load balancer is skipped in that case.
+ * Returns checks that pass while UCP's load balancer is still unreachable from the DTR replicas.
+ * They are used to skip the step that would send DTR's logins through that load balancer.
  */
 function listBalancerStaysUnusableChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
   const cutOffHosts = listReplicasCutOffFromUcpBalancer(dtrTopology.topology, facts).map(({ host }) => host)
@@ -129,13 +129,12 @@ function listBalancerStaysUnusableChecks(dtrTopology: DtrTopology, facts: Facts)
 
 function describeLastingRouteFailure(dtrTopology: DtrTopology, facts: Facts): Json {
   const stillClosed = { open: false }
-  // A new UCP certificate may fix TLS errors between DTR and the load balancer, but the planner cannot predict that.
-  // So if the plan replaces the certificate, a TLS error must not cause the step to be skipped.
+  // Ignore TLS errors if the plan replaces UCP's certificate. The new certificate may fix them, which the planner cannot predict.
   const willPlanFixTlsErrors = willChangeCertificate(dtrTopology, facts)
   if (!willPlanFixTlsErrors) return stillClosed
   const networkErrorOnly = { result: 'unreachable' }
-  // If the plan starts the load balancer, the planner expects the connection to have `open: true` afterwards.
-  // Including `open: false` here therefore keeps the step from being skipped.
+  // The plan may start the load balancer, and the step must then run.
+  // The planner predicts `open: true` after such a start, so expecting `open: false` here keeps the step in the plan.
   const mayPlanStartBalancer = isUcpBalancerUnreachable(dtrTopology.topology, facts)
   return mayPlanStartBalancer ? { ...networkErrorOnly, ...stillClosed } : networkErrorOnly
 }

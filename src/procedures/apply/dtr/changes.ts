@@ -42,7 +42,7 @@ export interface DtrChanges {
   readonly blockingMembers: readonly ObservedMember[]
   /** Healthy DTR replicas to remove after all new replicas have joined. */
   readonly healthyToRemove: readonly ObservedMember[]
-  /** Replicas that remain on a host although DTR's database does not list them. The playbook allows destroying these. */
+  /** Leftover replicas that DTR's database no longer lists, and that the playbook allows runbook to delete. */
   readonly leftoversToDestroy: readonly LeftoverReplica[]
   /** Existing DTR replicas that the playbook neither lists nor marks for removal. */
   readonly unlistedReplicas: readonly (ObservedMember | LeftoverReplica)[]
@@ -64,8 +64,8 @@ export interface DtrChanges {
   /** True if the playbook asks to move the images, and DTR reports no repository. The switch then needs no copy and no backup. */
   readonly switchesEmptyRegistry: boolean
   /**
-   * Ids of the DTR replicas that cannot reach the object store. runbook fixes them by setting DTR's storage again.
-   * That could erase image tags, so this list is filled only while DTR holds no images.
+   * Ids of the DTR replicas that cannot reach the object store. The fix is to configure DTR's storage again.
+   * That could erase image tags, so the list is empty once DTR has images.
    */
   readonly idsCutOffFromStorage: readonly string[]
   readonly changesMountOptions: boolean

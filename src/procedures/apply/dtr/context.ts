@@ -40,8 +40,7 @@ export function createDtrContext(
   // DTR's installer must have the same version as the replica that it connects to.
   const runningVersion = getInstalledReplicaVersion(changes, contactReplica) ?? changes.membership.version
   const dtr = withDtrVersion(requested.dtr, runningVersion ?? requested.dtr.version)
-  // While UCP moves to a new CA, DTR trusts the certificates of just some managers.
-  // DTR's installer must then keep using the manager that already verifies DTR's logins.
+  // While UCP's CA is being replaced, DTR does not trust every manager. So keep using the manager that DTR logs in with now.
   const { caRotation } = changes
   const manager =
     caRotation && 'loginManager' in caRotation

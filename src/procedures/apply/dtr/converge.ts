@@ -47,8 +47,8 @@ const UNSEEN_MEMBER = {
 export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
 
 /**
- * Plans DTR's steps for a recovery. A recovery has no load balancer steps of its own, so this adds steps that put the newly
- * joined hosts back into the load balancer. These steps come last, because reloading NGINX enables all hosts at once.
+ * Plans DTR's part of a recovery, then puts the newly joined hosts back into the load balancer.
+ * The hosts are put back last, because reloading NGINX enables all of them at once.
  */
 export function planDtrRecoveryThenUndrainJoinedHosts(
   context: Context,
@@ -67,13 +67,13 @@ export function planDtrRecoveryThenUndrainJoinedHosts(
 }
 
 /**
- * Plans the steps that bring the registry to the playbook's state, one installer run at a time:
+ * Plans the steps that bring DTR to the state that the playbook describes. They run one at a time.
  * 1. Start stopped replicas.
- * 2. Remove all broken members at once. Joining first could cause a split brain.
- * 3. Install the first replica, set its object storage, and join the others.
- * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
+ * 2. Remove all broken replicas at once. Joining first could cause a split brain.
+ * 3. Install the first replica, set its object storage, and join the other replicas.
+ * 4. Remove the replicas that are no longer in the playbook. Doing so after the joins preserves redundancy.
  * 5. Upgrade, reconfigure and verify.
- * @param wipesLeftoverReplicas true to delete the old data of a replica that is no member before it joins
+ * @param wipesLeftoverReplicas true to delete the data of a former replica before it joins again
  */
 function planDtrSteps(
   { topology, facts: observedFacts, after }: Context,
@@ -101,22 +101,20 @@ function planDtrSteps(
   const toStart = replicas.filter(replica => mustStartOrWaitForReplica(context, replica))
   const loginsFail = database === 'no-login'
   for (const replica of toStart) {
-    // Only the step that starts the last DTR replica waits for all started replicas to become healthy.
-    // If DTR's logins are failing, no step waits: checking a replica's health needs a login.
+    // Wait for the replicas to become healthy once, after the last one has started.
+    // Skip the wait if DTR's logins are failing, because the health check needs a login.
     const awaitedReplicas = replica === toStart.at(-1) && !loginsFail ? toStart : []
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
   if (loginsFail) steps.push(...planLoginRepair({ topology, facts, after: needs() }, context))
-  // Changing DTR's ports or the UCP address that it uses restarts the replicas.
-  // If replicas are missing, they are replaced before such a restart.
+  // Some changes, such as a new port or UCP address, restart DTR's replicas. Replace any missing replicas before such a restart.
   const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
   const memberIds = new Set(members.map(member => member.id))
   const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
     memberIds.delete(member.id)
     steps.push(buildRemoveHealthyReplicaStep(stepContext, member, [...memberIds].sort(), needs()))
   }
-  // The step that repairs logins also removes dead replicas, but it is skipped if earlier steps have already fixed the logins.
-  // So plan a separate removal as well.
+  // Always plan a step that removes the dead replicas. The login repair removes them too, but that repair may be skipped.
   const deadMembers = loginsFail
     ? listAbsentReplicaIdsNotRunning(context).map(id => ({ ...UNSEEN_MEMBER, id }))
     : changes.unhealthyToRemove
@@ -124,8 +122,8 @@ function planDtrSteps(
   // If the replicas run different DTR versions, an upgrade was interrupted.
   // That upgrade must finish before replicas join or leave.
   const upgradesFirst = hasMixedVersions && database === 'listed'
-  // Taking a running replica out of the load balancer reloads NGINX with the playbook's new configuration.
-  // NGINX then stops serving UCP's old address, so DTR's logins must have moved away from that address by then.
+  // DTR must stop using UCP's old address before we drain a replica.
+  // Draining reloads NGINX with the new configuration, which no longer serves that address.
   const drainsAmongJoins = upgradesFirst || changes.blockingMembers.length > 0
   const loginMove = planLoginsAwayFromOldBalancerAddress(context, isShortOfReplicas && !drainsAmongJoins)
   const drainContext = loginMove.afterJoins.length > 0 ? withoutNginx(context) : context

@@ -47,8 +47,8 @@ import { checkDtrUpgrade } from './upgradeFindings.ts'
 import { listSwitchBegunChecks } from '../../../diagnosis/lostStorage.ts'
 
 /**
- * Returns the queries that show whether DTR has dropped a stopped replica: the time of each replica's last database write and,
- * while DTR's database is down, the list of members that runbook has recorded on the managers.
+ * Returns the queries that show whether a stopped replica still belongs to DTR's cluster. They read the time of each replica's
+ * last database write. If DTR's database is down, they also read the replica list that runbook has saved on the managers.
  */
 function listQueriesWhetherStoppedReplicasAreMembers(
   { topology, ucp, dtr: { replicas } }: DtrTopology,

@@ -21,7 +21,7 @@ export interface ForbiddenStep {
 
 /**
  * Returns the planned steps that are unsafe for DTR, such as joining a replica while DTR has no quorum.
- * Each step is judged by the health that DTR is expected to have after the steps before it.
+ * To judge a step, we predict how healthy DTR will be when the step starts.
  */
 export function findForbiddenSteps(
   steps: readonly Step[],

@@ -58,8 +58,8 @@ export function buildAwaitContactReplicaOp(context: DtrContext): Op {
 }
 
 /**
- * Lists the checks that confirm a finished DTR install: UCP lists the registry, and the host has no marker of an unfinished
- * install. UCP's list is not enough, because its entry may be from an earlier registry with the same name.
+ * Lists the checks that DTR's installation has finished. It is not enough that UCP lists the registry, since that entry may be
+ * from an earlier installation. So also check that the host has no marker of an unfinished installation.
  */
 export function listInstallerFinishedChecks(context: DtrContext): readonly Check[] {
   const { contactReplica: firstReplica, installer } = context

@@ -47,8 +47,8 @@ export function planLoginRepair({ topology, facts, after }: Context, dtr: DtrCon
 }
 
 /**
- * A step with `mayFollow` first waits to see whether the problem goes away by itself. By default, that wait is as long as the
- * wait for success after the step's commands. This shortens the first wait to `secondsBeforeRepair`, and keeps the second wait.
+ * Shortens the time that a repair step waits for the problem to go away by itself. By default, one timeout applies both to that
+ * wait and to the wait for success after the repair. The second wait keeps its full length.
  */
 export function withShortWaitForSelfRecovery(step: Step, secondsBeforeRepair: number): Step {
   const fullWaitAfterRepair = { await: step.goal, withinSeconds: step.withinSeconds }
@@ -62,7 +62,7 @@ export function buildFixLoginsStep(
   loginCheck: Check = { ...dtrClusterQuery(context, context.contactReplica), is: { writable: true } },
 ): Step {
   const { contactReplica, installer, ucp, topology, facts } = context
-  // A replica that DTR has dropped may still run, but its database never recovers, so the step must not wait for it.
+  // Do not wait for a replica that DTR has removed from its cluster. It may still run, but its database never recovers.
   const { leftovers, database, failingManagers } = context.changes.membership
   const mayBeDropped = (replica: ReplicaSpec): boolean =>
     database === 'no-login'
@@ -174,9 +174,9 @@ export function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext
 }
 
 /**
- * Removes DTR replicas and ignores errors, because some may have been removed already. runbook cannot check that first:
- * listing the replicas needs a login, and DTR's logins are failing at this point.
- * One call names all of them. DTR may refuse it for an id that is gone, so each id is then tried alone.
+ * Removes dead DTR replicas and ignores errors, because some may have been removed already.
+ * We cannot check that first, since DTR's logins are failing at this point.
+ * DTR may reject the whole command because of one unknown id, so we then try each id separately too.
  */
 function buildBestEffortRemoveOps(
   { installer, contactReplica }: DtrContext,

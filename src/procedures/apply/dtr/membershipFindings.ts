@@ -116,7 +116,7 @@ function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): 
   return [createFinding('RB0894', path, message, help)]
 }
 
-/** One error covers all replicas, so that its help has a single `absent:` key to paste. */
+/** Reports the DTR replicas that are not in the playbook. They share one error, so the user gets one `absent:` entry to paste. */
 function checkUnlistedMembers({ ucp, changes }: ObservedDtr): readonly Finding[] {
   const unlisted = changes.unlistedReplicas.filter(({ id }) => hasId(changes.membership.members, id))
   if (unlisted.length === 0) return []

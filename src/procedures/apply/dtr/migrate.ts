@@ -126,8 +126,8 @@ function buildMigrateStorageStep(
   const stillEmpty = isEmpty ? [{ ...dtrSettingsQuery(context, contactReplica), is: { empty: true } }] : []
   return {
     ...defaults,
-    // `leaves` tells the planner that `reconfigure` resets the UCP address that DTR uses for logins.
-    // That does not happen for an object store, because we switch to it through DTR's API instead.
+    // Tell the planner that `dtr reconfigure` resets the UCP address that DTR uses for logins.
+    // A switch to an object store goes through DTR's API, and has no such side effect.
     ...(leaves && !objectStoreOp && { leaves }),
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
@@ -187,8 +187,8 @@ function buildNoNewDamageCheck(context: DtrContext): Check {
 function buildIntactAfterMoveCheck(context: DtrContext): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
   const sample = lookUpAnswer(query, context.facts)
-  // The query for the sample may time out on a busy DTR. In that case, assume that all images were intact. A timeout then does
-  // not change the plan, and the images are still checked after the move.
+  // The query for the sample images may time out on a busy DTR. Treat that as "all intact", so that a timeout does not change the
+  // plan. The images are still checked after the move.
   const hadBrokenImagesAlready = sample !== undefined && !sample?.whole
   if (hadBrokenImagesAlready) return buildNoNewDamageCheck(context)
   const allSampledImagesIntact = { whole: true }

@@ -35,8 +35,8 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
   }
   const path = '/api/v0/admin/settings/registry/simple'
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), context.facts)
-  // Make this step check DTR's health only while DTR holds no images. A step runs whenever one of its checks fails, so a later
-  // storage outage would make runbook try to set the storage of a registry that is in use.
+  // Leave out the health check once DTR has images. A failing check makes this step run again, and a storage outage must not
+  // cause runbook to reconfigure a registry that is in use.
   const isInUse = settings?.empty === false
   const healthChecks = isInUse ? [] : [buildPingHealthyCheck(contactReplica)]
   const port = String(contactReplica.httpsPort)

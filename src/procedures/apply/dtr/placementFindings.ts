@@ -40,7 +40,7 @@ export function checkReplicaPorts(
     const containers = lookUpAnswer(dtrReplicaQuery(replica), facts)?.[replica.id]
     return containers?.running ? [{ ...replica, currentPort: containers.httpsPort ?? replica.httpsPort }] : []
   })
-  // Report nothing unless every running DTR replica listens on another port than the playbook says.
+  // One running replica on the expected port is enough for runbook to reach DTR.
   if (running.length === 0 || running.some(replica => replica.currentPort === replica.httpsPort)) return []
   const help =
     dtr.replicas.length === 1

@@ -1,6 +1,6 @@
 /**
- * At the end of an install, DTR's installer registers DTR with UCP, which makes every node trust DTR's CA.
- * If that registration is missing, this file makes up for it with DTR's `reconfigure` command, which also registers DTR.
+ * Registers DTR with UCP if the installer has not done so.
+ * The registration makes every node trust DTR's CA. We trigger it by running DTR's `reconfigure` command.
  */
 import { isAccepted } from '../../../compile/accept.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'

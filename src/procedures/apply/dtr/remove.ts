@@ -104,8 +104,8 @@ function buildNotMemberCheck(context: DtrContext, id: string): Check {
 }
 
 /**
- * Builds a `remove` command that leaves out the replicas that DTR no longer lists.
- * An earlier attempt may have removed some replicas before it failed, and DTR may reject the ids of replicas that are gone.
+ * Builds a `dtr remove` command that is safe to retry. A failed attempt may have removed some of the replicas, and DTR may reject
+ * their ids. So the command skips the replicas that are already gone.
  */
 function buildRepeatableRemoveCommand(context: DtrContext, ids: readonly string[]): Command {
   const { installer, contactReplica } = context
@@ -116,8 +116,8 @@ function buildRepeatableRemoveCommand(context: DtrContext, ids: readonly string[
 }
 
 /**
- * Lists the checks that confirm a replica's removal. They run again at the end of the whole run. A replica that is still in the
- * playbook will have rejoined by then, so for such a replica they also accept a healthy member.
+ * Lists the checks that confirm a replica's removal. These checks are repeated at the end of the run, when the replica may have
+ * joined again. So a replica that is still in the playbook also passes if it is healthy.
  */
 function buildRemovalGoal(context: DtrContext, member: ObservedMember): readonly Check[] {
   const willRejoin = hasId(context.dtr.replicas, member.id)
@@ -177,10 +177,7 @@ function buildReplicaNoLongerIncompleteChecks({ id, host, state }: ObservedMembe
   return [{ ...factQuery(incompleteReplicaFact, host, { id }), is: { half: false } }]
 }
 
-/**
- * Returns a check that no DTR replica is left on the host.
- * The check is omitted if the host cannot be queried, or if a different replica also runs there.
- */
+/** Returns the check that the host has no DTR replica left. Omits it if the host cannot be queried or has a second replica. */
 function buildReplicaRemovedChecks(
   { topology, changes, facts }: DtrContext,
   { id, host }: { readonly id: string; readonly host: string | undefined },

@@ -22,8 +22,8 @@ const REPAIRED_DTR_WAIT_SECONDS = 300
 const LOGIN_RECOVERY_SECONDS = 20
 
 /**
- * Builds two steps: one runs DTR's emergency repair, the other makes DTR's logins work again.
- * A single step could not be retried if only the logins failed, because the repair refuses to run once DTR has a quorum again.
+ * Builds one step for DTR's emergency repair, and a second step that makes DTR's logins work again.
+ * They are separate so that the second can be retried. The repair refuses to run again once DTR has a quorum.
  */
 export function buildRepairAndLoginSteps(context: DtrContext): readonly Step[] {
   const repairStep = buildDatabaseRepairStep(context)

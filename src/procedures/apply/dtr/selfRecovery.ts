@@ -8,7 +8,7 @@ export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts):
   return topology.docker.hosts.filter(host => isEngineStopped(facts, host)).sort()
 }
 
-/** A replica may come back as soon as an earlier step starts Docker Engine on its host. */
+/** Marks a step as possibly unnecessary, because its DTR replica may come back by itself once Docker is started. */
 export function withSkipIfReplicaComesUpByItself(step: Step, dtrTopology: DtrTopology, facts: Facts): Step {
   if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
   const isUpNow = step.goal.every(check => checkHolds(check, facts))

@@ -95,7 +95,10 @@ export function checkSwitchKeepsTags(
 
 const COPY_BY_HAND = `make the registry read-only, copy the image files, and accept ${STORAGE_DIFFERS} with the place and time of the copy`
 
-/** Names everything that the switch needs, including the backup, so that the next plan is not refused for another reason. */
+/**
+ * Tells the user how to move DTR's images to a new storage.
+ * The advice includes the required backup, so that the user's next attempt is not refused too.
+ */
 function adviseOnMove(observed: ObservedDtr, settings: SettingsAnswer): string {
   const { topology, changes, facts } = observed
   const obstacle = findMoveObstacle(observed, changes.membership, settings)
@@ -125,8 +128,7 @@ function reportOtherStorage(
 }
 
 function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts): readonly Finding[] {
-  // The plan chooses one replica to copy the images.
-  // Only that replica has been queried, so it is safe to go through all replicas.
+  // Just one replica copies the images, and only that replica was queried. So this loop reports each problem once.
   return dtrTopology.dtr.replicas.flatMap(replica => {
     const answer = lookUpAnswer(queryMovedImages(dtrTopology, replica, target), facts)
     return checkStorageMove('RB0859', replica.host, target, answer)
@@ -134,8 +136,8 @@ function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: 
 }
 
 /**
- * Returns the DTR settings that show which storage is in use, even while DTR's logins are failing.
- * Replicas that report a broken storage are not asked, unless the playbook sets `moveImages`.
+ * Finds out which storage DTR really uses, even while DTR's logins are failing.
+ * Replicas that report a broken storage are asked only if the playbook sets `moveImages`.
  */
 export function findSettingsOfStorageThatDtrUses(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
@@ -172,14 +174,14 @@ export function findMountedNfsExportNotInPlaybook({ topology, dtr }: DtrTopology
     const storage = { kind: 'nfs', url: assumeSameServerIfNotComparable(url, target.url) }
     return [{ host: replica.host, storage }]
   })
-  // If any replica mounts the playbook's export, report no difference.
-  // Another replica may still have the old export because it was removed from DTR before the storage moved.
+  // One replica with the right export is enough.
+  // A replica that DTR removed before the storage moved may still have the old export.
   return mounts.some(({ storage }) => isSameStorageLocation(target, storage)) ? undefined : mounts[0]
 }
 
 /**
- * A Docker volume stores the NFS server's IP address.
- * If either URL has a host name instead, assumes that the servers are the same.
+ * Makes two NFS URLs comparable without DNS. Docker saves the server's IP address, but the playbook may have a host name.
+ * In that case, we assume that both mean the same server.
  */
 function assumeSameServerIfNotComparable(mountedUrl: string, playbookUrl: string): string {
   const getServer = (url: string): string => parseNfsUrl(url)?.server ?? ''

@@ -27,7 +27,7 @@ import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigu
 const section = "Change of UCP's certificate authority"
 
 /**
- * Returns a context with the replicas and HTTPS ports that DTR has right now, for steps that run before any port is changed.
+ * Returns the planning context for DTR as it runs now, with its current replicas and HTTPS ports.
  * @param haveOthersJoined true to also include the new replicas that this plan adds
  */
 function viewDtrAsItRunsNow(context: DtrContext, haveOthersJoined = false): DtrContext | undefined {
@@ -70,8 +70,8 @@ export function planLoginsAwayFromOldBalancerAddress(
 ): { readonly beforeJoins: readonly Step[]; readonly afterJoins: readonly Step[] } {
   const { requested: playbook, facts } = context
   const danger = findDangerToLoginAddress(playbook, facts)
-  // If DTR's address for UCP is not changing, we got here because that address is already failing.
-  // In that case, fix the logins before any join, or the new replica would not become healthy.
+  // If the UCP address stays the same, DTR's logins are already failing.
+  // Fix them first, because a new replica cannot become healthy without logins.
   const doesAddressChange =
     findBalancerAddressUsedForLogins(playbook, facts) !== getUcpBalancerAddress(playbook.topology)
   const joinsFirst = prefersJoinsFirst && doesAddressChange
@@ -126,8 +126,8 @@ function buildBypassBalancerStep(context: DtrContext): Step {
 }
 
 /**
- * Makes a step that temporarily redirects DTR's logins skip itself once `checks` pass.
- * The plan's last `reconfigure` reverses the redirection, and the step must not look unfinished after that.
+ * Makes a step be skipped once `checks` pass. This is for a step that redirects DTR's logins temporarily.
+ * A later step reverts the redirection, which would make this step look unfinished.
  */
 function withSkipOnceChecksPass(step: Step, checks: readonly Check[], facts: Facts): Step {
   return checks.every(check => checkHolds(check, facts)) ? step : { ...step, onlyFor: checks }
@@ -137,7 +137,10 @@ function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Che
   return { ...queryUcpManagerUsedForDtrLogins(context, context.contactReplica), is: { manager } }
 }
 
-/** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`, or to the balancer. */
+/**
+ * Builds the step that makes DTR verify its logins with the UCP on `manager`, and trust that manager's CA. A rollback switches
+ * back to `previousManager`, or by default to the load balancer.
+ */
 function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousManager?: HostName): Step {
   const { contactReplica, installer } = context
   const query = queryUcpManagerUsedForDtrLogins(context, contactReplica)
@@ -169,8 +172,7 @@ function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousM
     id: `dtr.reconfigure@${contactReplica.host}:${previousManager === undefined ? 'one-manager' : 'authority'}`,
     title: `Point DTR's logins at UCP on ${manager}${previousManager === undefined ? '' : ", and trust UCP's new CA"}`,
     run: buildSwitchOps({ manager }),
-    // Without `previousManager`, this step only has to make DTR contact a UCP manager directly, not through a load balancer.
-    // Any manager passes the check, because a later step may point DTR at a different one.
+    // If the goal is just to bypass the load balancer, accept any UCP manager. A later step may point DTR at a different manager.
     goal: [
       previousManager === undefined
         ? { ...query, is: { direct: true } }

@@ -64,7 +64,7 @@ const HELP_BY_OBSTACLE: { readonly [obstacle in Obstacle]: string } = {
   untrusted: 'give UCP a certificate with this name, and let the load balancer pass TLS through',
 }
 
-/** Warns if DTR's logins will depend on one manager, or on an address that the playbook does not know, after `apply`. */
+/** Warns if DTR's logins will be fragile after `runbook apply`: they depend on a single manager, or on an unknown address. */
 export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   const { topology, ucp } = dtrTopology
   const address = getUcpBalancerAddress(topology)

@@ -29,8 +29,8 @@ export function listZoneQueries(topology: Topology, facts: Facts): readonly Fact
 }
 
 /**
- * Returns the firewalld zone that applies to a client's connections to the host.
- * Returns undefined if that is the zone of the default route, since the playbook's `firewall` steps use that zone by default.
+ * Returns the firewalld zone that handles a client's connections to the host.
+ * Returns undefined for the zone of the default route, because `firewall` steps use that zone by default.
  */
 export function findNonDefaultFirewalldZone(
   topology: Topology,
@@ -45,10 +45,7 @@ export function findNonDefaultFirewalldZone(
   return zone && zone !== zoneOfDefaultRoute ? zone : undefined
 }
 
-/**
- * True if a port that a `firewall` step opens in the firewalld zone `zoneOfRule` is open to this client.
- * If `zoneOfRule` is undefined, the zone of the default route is used.
- */
+/** True if a firewalld rule in the given zone applies to this client. The zone defaults to that of the host's default route. */
 export function doesFirewallRuleZoneCoverClient(
   topology: Topology,
   facts: Facts,

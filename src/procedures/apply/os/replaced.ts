@@ -34,8 +34,8 @@ export function reportReplacedMachines(topology: Topology, facts: Facts): readon
 }
 
 /**
- * Lists the addresses of stale swarm nodes, which means that the host with that name now has another node id or is in no swarm.
- * Other nodes are skipped, because the swarm may know a host by the address of a different network interface.
+ * Lists the addresses of stale swarm nodes. A node is stale if its host has left the swarm or has a new node id.
+ * Current nodes are not listed, because the swarm may know them by the address of another network interface.
  */
 function listStaleNodeAddresses(topology: Topology, facts: Facts): readonly KnownAddress[] {
   const spec = getClusterSpec(topology)

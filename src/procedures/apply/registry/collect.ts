@@ -47,8 +47,8 @@ export function planGarbageCollection(context: Context, untagged: boolean): read
   const members = listMembersInClosingOrder(context, registry)
   // Garbage collection cannot finish if a host has no registry, so check all hosts before restarting any.
   const areInstalled = registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: {} }))
-  // A host may have the registry package installed without having been set up by runbook.
-  // A restart would start the package's own systemd unit there, which serves clients without the registry's shared secret.
+  // Refuse hosts that have the registry package but were never set up by runbook.
+  // A restart would start the package's own systemd unit, which serves clients without the registry's shared secret.
   const areSetUp = listMembersNotSetUp(context.topology, context.facts).map(host => ({
     ...hasPlaybookRegistryQuery(context.topology, host),
     is: true,
@@ -64,7 +64,7 @@ export function planGarbageCollection(context: Context, untagged: boolean): read
 }
 
 /**
- * Returns all registry hosts, even those that are up to date, in the order in which they restart into read-only mode.
+ * Returns all registry hosts in the order in which they restart into read-only mode.
  * Hosts that are down come first, so that they can serve clients while the remaining hosts restart.
  */
 export function listMembersInClosingOrder(
@@ -124,8 +124,7 @@ export function refusePushesStep(
   ownRestart?: (isReadOnly: boolean) => Change,
 ): Step {
   const { topology, facts } = context
-  // A restart normally takes the hosts that have an outdated shared secret out of the load balancer.
-  // This restart does not change the secret, so those hosts can stay in service.
+  // This restart does not change the registry's shared secret. So hosts with an outdated secret can stay in the load balancer.
   const order = listMembersInClosingOrder(context, spec).map(member => ({
     ...member,
     hasOldSecret: false,

@@ -17,7 +17,7 @@ import { buildImagesAreCopiedChecks } from './storageGuard.ts'
 
 const section = 'Registry'
 
-/** Plans the registry: prepares all hosts in parallel, then restarts them one at a time, so a bad configuration breaks only one. */
+/** Plans the registry's setup. Hosts are prepared in parallel, then restarted one at a time, so a bad config breaks just one. */
 export const convergeRegistry: StepPlanner = context => {
   const { topology, facts } = context
   const { registry } = topology
@@ -36,8 +36,8 @@ export const convergeRegistry: StepPlanner = context => {
   const restarts = order.map(({ host }, i) => {
     const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order })
     if (host !== firstToRestart) return step
-    // After the images were copied to a new storage, do not require the other hosts to be in the load balancer. This step takes
-    // them out, so a retry would fail that check. The steps that copied the images have already checked those hosts.
+    // After a storage move, drop the precondition that the other hosts are in the load balancer.
+    // This step takes them out, so the precondition would block a retry. The copy steps have already checked those hosts.
     if (move) return { ...step, requires: buildCopyIsStillCurrentChecks(registry, move, host) }
     const switchChecks = buildImagesAreCopiedChecks(topology, registry, facts, order)
     return { ...step, requires: [...step.requires, ...switchChecks] }

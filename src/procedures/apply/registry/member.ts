@@ -83,8 +83,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   // Without one, clients lose the registry.
   const changesEndpoint = current?.oldEndpoint !== undefined
   const losesClients = changesEndpoint && balancers.putBack.length === 0
-  // A host that used to be a load balancer is not told the new port or scheme.
-  // It may still hold the shared IP address, and send clients to a registry host that the current load balancers report as down.
+  // A former load balancer may still hold the virtual IP, and it never learns the new port or scheme.
+  // It could send clients to a registry host that is out of service.
   const leavesFormerBalancer = changesEndpoint && hasFormerBalancer(context)
   const interruptsClients =
     current?.state === 'serving' &&
@@ -92,8 +92,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
       hasIncompatibleSettings(spec, current) ||
       Boolean(remount) ||
       losesClients)
-  // A host can count as out of service and still be the only host that clients reach, for example after an interrupted restart.
-  // Restarting that host interrupts the clients.
+  // After an interrupted restart, a host that looks out of service may be the only one that serves clients.
+  // Restarting that host causes an outage.
   const serves = (name: HostName) => lookUpAnswer(registryMemberQuery(spec, name), facts)?.serves === true
   const getsClients = (name: HostName) =>
     serves(name) &&
@@ -102,14 +102,14 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     current?.state === 'out' &&
     previous === undefined &&
     [serves, getsClients].some(test => spec.hosts.filter(test).join() === host)
-  // A host that is out of service is restarted first. It may come back with a new secret or storage that the other hosts, whether
-  // serving or unreachable, do not have yet. That can disturb clients.
+  // The first host to restart may come back with a new secret or storage.
+  // Clients can then fail, because the other hosts still have the old settings.
   const isAnySilent = order.some(({ state }) => state === 'unknown')
   const returnsIncompatible =
     previous === undefined &&
     order.some(one => (one.state === 'serving' || isAnySilent) && hasIncompatibleSettings(spec, one))
-  // The first restart also interrupts clients if the load balancers have no other host to send them to.
-  // Hosts that were removed from the playbook do not count, because this step drops them from the load balancers.
+  // The first restart also causes an outage if the load balancers have no other host to use.
+  // Hosts that were removed from the playbook are no help, because this step drops them from the load balancers.
   const inPool = listPoolEntries(topology, facts, 'registry').flatMap(one =>
     one.mayGetClients ? one.host : [],
   )
@@ -168,9 +168,9 @@ function hasFormerBalancer({ topology, facts }: Context): boolean {
 }
 
 /**
- * If none of the load balancers is reachable, we cannot tell them about a new port, scheme or list of registry hosts.
- * In that case, this returns preconditions that the load balancers are running.
- * A run that leaves out the load balancers with `--without` then postpones the restart too.
+ * Makes a registry restart depend on the load balancers if they are all unreachable.
+ * They must learn about a new port, scheme or host list, so we return checks that they are running.
+ * If the user skips the load balancers with `--without`, the restart is skipped too.
  */
 function listChecksThatSilentBalancersRun({ topology, facts }: Context): readonly Check[] {
   const spec = findManagedBalancer(topology)

@@ -80,8 +80,7 @@ export function planImageMove(
   move: Move,
   needs: readonly StepId[],
 ): readonly Step[] {
-  // During the later switch, the load balancers must not mix hosts on the old storage with hosts on the new storage.
-  // That is not needed here, because these restarts leave every host on the old storage.
+  // These restarts leave every host on the old storage. So the load balancers need not keep old and new hosts apart yet.
   const balancersOf = (host: HostName) =>
     planBalancerOpsForMemberRestart(context.topology, spec, context.facts, [], host)
   const restart = (host: HostName, isReadOnly: boolean): Change => {
@@ -94,8 +93,7 @@ export function planImageMove(
       ...move,
       source: getCopySource(spec),
       nothingMissingCheck: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
-      // These steps share a lock (`lane`), so they run one at a time in any order.
-      // A fixed order would not work, because a resumed run must begin with whichever step was interrupted.
+      // Run these steps one at a time, but in no fixed order. A resumed run must be free to begin with the interrupted step.
       pausePushSteps: order.map(({ host }) => ({
         ...refusePushesStep(context, spec, host, isReadOnly => restart(host, isReadOnly)),
         lane: MOVE_GROUP,

@@ -29,8 +29,7 @@ export const pruneMembers: StepPlanner = context => {
   const folder = getStorageFolder(topology.storage)
   const hostsWithMarker = findFormerRegistryHosts(topology, facts)
   const member = topology.registry?.hosts[0]
-  // A newly added registry host cannot read the storage until this plan has set it up.
-  // We then do not know which marker files the storage contains.
+  // We may not know which marker files exist, because a new registry host cannot read the storage until it is set up.
   const areMarkersUnread = listStorageMarkerFileQueries(topology).some(
     query => lookUpAnswer(query, facts)?.unreadable !== undefined,
   )
@@ -56,8 +55,8 @@ export const pruneMembers: StepPlanner = context => {
 }
 
 /**
- * The storage may contain the marker file of a host that is not in the playbook. In that case, this returns the queries for the
- * cluster description that the hosts store, which says whether that host was declared lost.
+ * Returns the queries that show whether a former registry host was declared lost.
+ * They are needed only if the storage still has the marker file of a host that is not in the playbook.
  */
 export function listGivenUpMemberQueries(topology: Topology, facts: Facts) {
   const marked = findHostsWithStorageMarker(topology, facts) ?? []
@@ -70,8 +69,8 @@ export const forgetGivenUpMembers: StepPlanner = ({ topology, facts, after }) =>
   const { name, givenUp = [], registry, storage } = topology
   const [folder, host] = [getStorageFolder(storage), registry?.hosts[0]]
   if (folder === undefined || host === undefined) return []
-  // `givenUp` has just the lost machines whose replacements are known. A restore after the loss of all hosts declares machines
-  // lost without knowing their replacements, so also read the list of lost machines that the hosts store.
+  // Also read the list of lost machines that is saved on the hosts.
+  // `givenUp` only has machines with a known replacement, so it is incomplete after all hosts were lost and restored.
   const machines = [...givenUp, ...listMachinesGivenUp(topology, facts)]
   const gone = [...machines.map(one => one.name), ...listDeadRegistryHostsToPrune(topology, facts)]
   const isGivenUp = (old: HostName) => gone.includes(old) && !registry?.hosts.includes(old)
@@ -86,7 +85,7 @@ export const forgetGivenUpMembers: StepPlanner = ({ topology, facts, after }) =>
       host,
       needs: after,
       run: [registryScriptOp(deleteMarkerScript, 'unmark', [path])],
-      // The step has no check for "already done". Instead, it is planned only while a host sees the marker file.
+      // No "already done" check is needed, because this step is planned only if the marker file exists.
       goal: [],
       withinSeconds: 10,
       takes: { p50Seconds: 1, p90Seconds: 5 },

@@ -38,9 +38,9 @@ export function buildImagesAreCopiedChecks(
 }
 
 /**
- * Returns the old storages whose images must also be in the new storage. If the old storage was lost, a host that was down may
- * have missed the switch. That host is left out here, so it simply switches too. Should the lost storage come back,
- * `runbook status` reports its images (RB0560).
+ * Returns the old storages that must be compared with the new storage, so that no images are left behind.
+ * A lost storage is not compared, even if a host missed the switch and still uses it.
+ * If that storage comes back, `runbook status` reports its images (RB0560).
  */
 function readStoragesToCompare(
   topology: Topology,
@@ -72,8 +72,8 @@ export function checkNoImagesAreLeftBehind(
   return sources.flatMap(({ host, oldStorage = '' }) => {
     const answer = target && lookUpAnswer(comparisonQuery(target, host), facts)
     const isOldEmpty = answer?.unreadable === undefined && answer?.files === 0
-    // An old storage that looks empty may just be unmounted.
-    // In that case, we believe that the images were copied only if the new storage contains this host's marker file.
+    // An empty old storage does not prove that everything was copied, because it may just be unmounted.
+    // So also require this host's marker file in the new storage.
     const isCopied =
       target !== undefined &&
       checkHolds(buildNewStorageHasAllImagesCheck(target, host, hasSwitched), facts) &&

@@ -61,7 +61,7 @@ export function planBeforeRelease(
     if (!service || !(getsNewTasks(service) || ahead.includes(name))) return []
     const attempt = findLastAttemptOfCommand(releases ?? [], service, text)
     // Do not repeat a command that has already succeeded.
-    // The exception is a new `runbook apply`, as opposed to a resumed run, after the release has failed.
+    // If the release failed afterwards, a new `runbook apply` does repeat the command, but a resumed run does not.
     const isDone = attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailedSince)
     if (isDone && !ahead.includes(name)) return []
     const doubt =
@@ -202,8 +202,8 @@ export function isPreReleaseCommandDue({ spec, services, releases }: StackObserv
 }
 
 /**
- * True if `service` is new and a `beforeRelease` command may depend on it, as a migration depends on its database.
- * A service with the same image as the command does not count, because that service may itself need the command to run first.
+ * True if a new service must start before the `beforeRelease` commands, as a database must start before its migration.
+ * A service with the same image as a command never starts first, because it may depend on that command.
  */
 function mayPreReleaseCommandNeed(service: Service, servicesWithCommand: readonly Service[]): boolean {
   const isNew = ({ before: deployedVersion }: Service): boolean => deployedVersion === undefined

@@ -1,4 +1,4 @@
-// What a Compose file means depends on the version of the client that deploys it, and not on the engine's.
+// Checks Compose files against the version of the Docker CLI. The CLI interprets these files, not the engine.
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'

@@ -32,9 +32,8 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
     ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) => {
       if (rollbackTarget !== undefined) {
         const rollout = planStackRollback(topology, facts, spec, rollbackTarget)
-        // If the Compose files have unapplied edits, repairs use the stack's deployed release (`spec.release`) instead.
-        // A restore may since have moved a service to the node with its volume, without creating a new release.
-        // Redeploying the release would move the service away again, so just wait for the services.
+        // During a repair, do not redeploy the current release if that would move a service away from its volume.
+        // A restore may have moved the service to the volume's node after that release was made.
         if (spec.release !== undefined && rollout?.services.some(wouldMoveAwayFromItsVolume))
           return buildWaitStep(spec, rollout.tasksQuery)
         return rollout ? buildRolloutSteps(rollout) : []
@@ -103,15 +102,13 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
 }
 
 /**
- * Some variables must keep their deployed value instead of taking the playbook's value.
- * If we could not read the deployed values at planning time, as before a restore, the plan uses the playbook's values.
- * This returns a check that fails during the run if that would overwrite a value that must be kept.
+ * Returns a check that keeps a deployment from overwriting variables that must keep their deployed values.
+ * It is needed if those values were unreadable at planning time, as before a restore. The plan then uses the playbook's values.
  */
 function listChecksOfAssumedVariables({ spec, manager, releases }: StackObservation): readonly Check[] {
   const assumedValues = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
   const knowsDeployedValues = Boolean(releases)
-  // `releases` is null if the host is not a manager yet, in which case nothing has been deployed.
-  // It is undefined if we got no answer.
+  // Undefined means that we got no answer. Null means that the host is not a manager yet, so nothing is deployed.
   const ifReleased = releases === undefined ? selectUnkeptVariables(spec) : {}
   if (knowsDeployedValues || Object.keys({ ...assumedValues, ...ifReleased }).length === 0) return []
   const args = { stack: spec.name, values: assumedValues, ifReleased }

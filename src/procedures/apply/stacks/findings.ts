@@ -111,8 +111,9 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
 }
 
 /**
- * Reports a deployment that would revert a variable that was set with `--set`, for example by a CI pipeline.
- * Also reports a deployment with the same service specs as an earlier release that failed.
+ * Compares a deployment with the stack's earlier releases, and reports two mistakes:
+ * - reverting a variable that was set with `--set`, for example by a CI pipeline
+ * - deploying the same service specs as a release that failed
  */
 function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[] {
   const { spec, written, declared, releases, services } = stack

@@ -69,7 +69,8 @@ export function forecastServiceUpdate(
   const update = deployed && compareServices(toSpec(deployed), toSpec(wanted), tasks)
   const isUnchanged = update?.changes.length === 0
   const reverseUpdate = isUnchanged ? update : deployed && compareServices(toSpec(wanted), toSpec(deployed))
-  // Whatever the update's pace, a swarm stops the tasks on a node that no longer meets the constraints (swarmkit's constraint enforcer).
+  // Swarm at once stops all tasks on nodes that violate the new constraints, ignoring the rolling update settings (see swarmkit's
+  // constraint enforcer).
   const newConstraints = wanted.spec.TaskTemplate.Placement?.Constraints
   const isEvicting = tasks?.some(({ node }) => meetsConstraints(node, newConstraints) === false) === true
   const isDownForLackOfNodes = isEvicting && listFittingNodes(wanted.spec, nodes).length === 0

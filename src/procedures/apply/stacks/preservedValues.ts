@@ -27,8 +27,8 @@ function listReleasedVariables(spec: StackSpec, releases: Releases, verdict: 'st
 }
 
 /**
- * Lists the variables that were overridden in the deployed release, and for which we cannot tell whether the playbook's value was
- * edited later. `runbook status` keeps the deployed value. For `runbook apply` the list is empty, because the user must decide.
+ * Lists the overridden variables for which we cannot tell whether the override or the playbook's value is newer.
+ * `runbook status` keeps their deployed values. For `runbook apply` the list is empty, because the user must decide.
  */
 export function listUndecidedVariables(spec: StackSpec, releases: Releases): readonly string[] {
   return spec.keepsReleasedValues ? listReleasedVariables(spec, releases, 'undecided') : []
@@ -120,8 +120,8 @@ export function collectVariablesOfNewRelease(
 }
 
 /**
- * Returns the variable values to store with a rollback to `release`. They are marked as overriding the playbook's current values.
- * The exception is a repair that just redeploys the same release, which keeps that release's overrides.
+ * Returns the variable values to save with a rollback to `release`. They count as overrides of the playbook's current values.
+ * If a repair just redeploys the current release, that release's overrides stay as they are.
  */
 export function collectVariablesOfReturn(spec: StackSpec, release: Release): RecordedValues {
   const { variables, given } = release

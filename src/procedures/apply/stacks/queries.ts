@@ -25,8 +25,8 @@ export function listStackQueries(topology: Topology, facts: Facts = new Map()): 
       ...[absentQuery(topology, host) ?? []].flat(),
     ]),
     allServicesQuery(primary),
-    // For some stacks, the next queries depend on the list of releases.
-    // Ask every manager for that list now, so that we need no extra round trip once we know which manager to use.
+    // Planning these stacks needs their release history.
+    // We do not know yet which manager we will use, so ask all managers now to save a round trip.
     ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) =>
       (rollbackTarget || spec.keep?.variables || spec.keepsReleasedValues ? managers : [primary]).map(host =>
         releasesQuery(spec.name, host),

@@ -42,9 +42,8 @@ export function listRollbackQueries(topology: Topology, facts: Facts): readonly 
   return listRollbackTargets(topology, facts).flatMap(
     ({ spec, manager, release, query }): readonly FactRef[] => {
       if (query) return [query, tasksQuery(spec.name, manager)]
-      // If the Compose files have unapplied edits, `runbook status` and repairs use the deployed release (`spec.release`)
-      // instead. A release that never started successfully has no saved service specs, so in that case fall back to the Compose
-      // files.
+      // `runbook status` and repairs prefer the deployed release to the Compose files.
+      // But a release that never started has no saved service specs, so fall back to the Compose files.
       if (!release || spec.release === undefined) return []
       const { services, tasks } = observeStack(topology, facts, spec).queries
       return [services, tasks]
@@ -112,8 +111,8 @@ export function planStackRollback(
 }
 
 /**
- * `runbook status` and repairs ignore unapplied edits of the Compose files by setting `stack.release` to the deployed release.
- * If that field is set, this plans the deployment of that release.
+ * Plans redeploying the stack's current release.
+ * `runbook status` and repairs request this by setting `stack.release`, so that unapplied edits of the Compose files are ignored.
  */
 function planReleaseUsedInsteadOfFiles(topology: Topology, facts: Facts, stack: StackSpec) {
   return stack.release === undefined ? undefined : planStackRollback(topology, facts, stack, stack.release)
@@ -142,7 +141,7 @@ export function listPlannedRollbacks(topology: Topology, facts: Facts): readonly
 
 export function checkRollbacks(topology: Topology, facts: Facts): readonly Finding[] {
   return listRollbackTargets(topology, facts).flatMap(({ spec, target, releases, release, answer }) => {
-    // `spec.release` is set by `runbook status` and repairs. The user has requested no rollback, so there is nothing to refuse.
+    // This rollback was requested by `runbook status` or a repair, not by the user. So there is nothing to refuse.
     if (spec.release !== undefined) return []
     const findObstacle = (): string | undefined => {
       if (!releases) return 'its releases could not be read'

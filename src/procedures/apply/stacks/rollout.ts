@@ -47,8 +47,8 @@ export interface Rollout {
   readonly isGoalMet: boolean
   readonly beforeRelease?: BeforeRelease | undefined
   /**
-   * The `beforeRelease` commands that this release runs, each as `SERVICE: COMMAND`.
-   * In a rollback, the commands that the abandoned releases ran.
+   * The release's `beforeRelease` commands, each as `SERVICE: COMMAND`.
+   * For a rollback, these are the commands of the releases that are being rolled back.
    */
   readonly commands: readonly string[]
   readonly ops: readonly Op[]
@@ -70,8 +70,8 @@ export const fingerprintSpecs = (services: readonly ServiceObservation[]): strin
   digest(identifySpecs(services)).slice(0, 12)
 
 /**
- * True if the update would add a placement constraint to a service that has a volume.
- * This can happen without an edit, because a restore changes the constraints of such a service without creating a new release.
+ * True if the update may move a service away from its volume, by adding a placement constraint.
+ * This can happen even without an edit, because a restore changes a service's constraints but creates no new release.
  */
 export function wouldMoveAwayFromItsVolume({ before, wanted }: ServiceObservation): boolean {
   if (!before) return false
@@ -80,15 +80,15 @@ export function wouldMoveAwayFromItsVolume({ before, wanted }: ServiceObservatio
   return hasVolume && next.constraints.some(one => !earlier.constraints.includes(one))
 }
 
-/** Lists the stacks that `apply` would release anew, because their files or variables were edited. */
+/** Lists the stacks that `runbook apply` would deploy again, because their files or variables were edited. */
 export function listStacksNeedingNewRelease(topology: Topology, facts: Facts): readonly StackObservation[] {
   return observeStacks(topology, facts).filter(({ releases, present: currentRelease, live, services }) => {
     const hasDeployedServices = Object.keys(live?.services ?? {}).length > 0
     // After a failed release, the services also differ from the Compose files. That needs a rollback, not a new release.
     const hasLastReleaseFailed = releases?.[0]?.outcome === 'failed'
     if (!currentRelease || !hasDeployedServices || hasLastReleaseFailed) return false
-    // A restore into a new swarm deploys the images named in the backup. If such an image no longer exists, the restored release
-    // can never start. The playbook's version is then the only one that can run, so do not treat it as an edit.
+    // A restored release can never start if its image no longer exists.
+    // The playbook's version is then the only one that can run, so deploying it does not count as a new release.
     const hasEverComeUp = releases?.some(({ outcome }) => outcome === 'done')
     if (!hasEverComeUp && services.some(({ progress }) => hasMessage('noImage', progress?.error ?? '')))
       return false
@@ -117,8 +117,8 @@ export function listAutoscaledServices({ name, keep }: StackSpec): readonly stri
 }
 
 /**
- * Builds two steps: one deploys the services' specs, and one waits until their tasks run. The first step waits for its own
- * release, so the second is needed only if the specs are already deployed. Deploying them again would resume a paused update.
+ * Builds a step that deploys the services, and a step that waits for their tasks. The deploy step normally does the waiting
+ * itself. The wait step is for services that an earlier run has deployed, since deploying again would resume a paused update.
  */
 export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const { spec, manager, tasksQuery: query, tasks, services, removed, notes, beforeRelease } = rollout
@@ -191,8 +191,8 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     host: manager,
     requires: [...common.requires, ...rollout.requires],
     run: [
-      // The previous release keeps running until the `beforeRelease` commands have succeeded.
-      // Do not overwrite its saved rollback data before then, unless a database service has to be updated first.
+      // Save the new rollback data after the `beforeRelease` commands, because the previous release runs until they succeed.
+      // It is saved earlier only if a database service has to be updated first.
       ...(beforeRelease
         ? [...beforeRelease.questions, beginOp, ...saveEarlyOps, ...beforeRelease.ops, saveUndoRecordOp]
         : [saveUndoRecordOp, beginOp]),
@@ -204,23 +204,22 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     ],
     goal: [
       ...rollout.goal,
-      // This check fails if redeploying might fix a broken service, which makes the step run. Add it only if a deployment is
-      // planned anyway. Otherwise, an earlier step that stops some tasks would trigger an unplanned deployment.
+      // This check makes the step run if redeploying might fix a broken service. Use it only if we plan to deploy anyway.
+      // Tasks that an earlier step has stopped must not trigger an unplanned deployment.
       ...(isDeploying ? [buildReleaseCheck(query, { mayRetry: false })] : []),
     ],
-    // A later step may add temporary constraints to move tasks off a node, which makes the services differ from the playbook.
-    // Skip this step while such constraints exist, so that a resumed run does not remove them by deploying again.
+    // Skip this step while services have temporary constraints that keep them off a node.
+    // A later step adds those constraints, and a resumed run must not remove them by deploying again.
     ...(!isDeploying && amidOutage.length > 0 && { onlyFor: amidOutage }),
-    // If a run is interrupted after the specs were deployed, the resumed run skips this step.
-    // The next step then waits for the services to start.
+    // A resumed run must not deploy the specs twice. It skips this step, and the next step waits for the services to start.
     afterwards: [buildReleaseCheck(query, { isUnfinished: true })],
     ...(away.length > 0 && { risk: 'interrupts', interrupts: [away.join(', ')] }),
     takes: { p50Seconds: 15, p90Seconds: 180 },
   }
   const waitStep = buildWaitStep(spec, query)
   if (!isDeploying && !followsBrokenRelease) return [deployStep, waitStep]
-  // A restore deploys some services without tasks, and the deploy step then leaves the release unfinished.
-  // The wait step must finish the release, so it should not first wait for that to happen by itself.
+  // A restore deploys some services stopped, which leaves the release unfinished.
+  // Only the wait step can finish the release, so that step should start its work at once.
   const isLeftToThisStep = spec.stopped && { atOnce: true as const }
   const finishStep: Step = {
     ...waitStep,

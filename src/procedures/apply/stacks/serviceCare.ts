@@ -193,8 +193,8 @@ function describeMoves({ moving }: ServiceEvacuation): readonly string[] {
 }
 
 /**
- * Makes a step that takes a node down first move the node's tasks elsewhere.
- * If undoing the step restarts the node, the undo also moves the tasks away, and then waits for the services.
+ * Moves a node's tasks elsewhere before the step takes the node down.
+ * If the step's undo restarts the node, the undo gets the same protection, and then waits for the services.
  */
 export function withTasksMovedFirst(
   step: Step,

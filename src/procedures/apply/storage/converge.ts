@@ -28,8 +28,8 @@ export const convergeStorage: StepPlanner = context => {
 }
 
 /**
- * Plans the test that all registry hosts share one storage: each host writes a marker file, then must see the files of all others.
- * Storage that only the registry can access gets no steps here; a test push checks it later.
+ * Plans a test that all registry hosts share one storage. Each host writes a marker file, and must then see all the marker files.
+ * If runbook cannot access the storage directly, a test push checks it later.
  */
 const planStorageTest: StepPlanner = context => {
   const { topology } = context
@@ -102,8 +102,9 @@ function writeMarkerStep(
 }
 
 /**
- * A registry starts only if its host's marker file exists. If the marker were written to an unmounted folder, pushes would go to
- * the local disk, where the next mount hides them. So a host without a marker must first see the marker of another host.
+ * Checks that a new registry host has really mounted the shared folder, by looking for another host's marker file there.
+ * Without the mount, pushed images would go to the local disk, where a later mount would hide them.
+ * The host's own marker file, which lets its registry start, is written only after this check.
  */
 function buildSharedFolderIsMountedChecks(
   { topology, facts }: Context,

@@ -17,8 +17,8 @@ export function checkSharedStorage(topology: Topology, facts: Facts): readonly F
 }
 
 /**
- * Reports hosts that serve a local folder instead of the share. This is an error if the backup reads from such a host, since it
- * would save the wrong folder. Otherwise it is a warning: the backup lacks only the images that were pushed to that host.
+ * Reports hosts that serve images from a local folder because the share is not mounted. The backup will miss the images that were
+ * pushed to such a host, which is a warning. If the backup would be read from such a host, it is an error.
  */
 export function checkServingMembersUseShare(
   topology: Topology,

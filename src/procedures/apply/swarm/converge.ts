@@ -69,10 +69,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     .map(step => withSkipIfNodeReconnectsByItself(step, swarm, primary, facts))
 }
 
-/**
- * Tells the planner that removing a dead node also removes its labels and availability.
- * Otherwise, when the host rejoins, the planner would still see the old settings and would not set them again.
- */
+/** Tells the planner that a removed node loses its labels and availability, so that they are set again when the host rejoins. */
 function listNodeSettingsGoneChecks(configureNodeSteps: readonly Step[]): readonly Check[] {
   const noSuchNode = null
   const labelAndAvailabilityChecks = configureNodeSteps.flatMap(({ goal }) => goal)
@@ -162,8 +159,8 @@ function buildStepsToConfigureNodesAfterJoin(
   existingNodes: ReturnType<typeof indexCurrentSwarmNodesByHostname>,
 ): readonly Step[] {
   return joinSteps.flatMap(joinStep => {
-    // Find out which host this step joins or demotes: it is the one whose swarm state the step checks at the end.
-    // `joinStep.host` is only where the commands run, which for a demotion is another manager.
+    // Find the node that this step joins or demotes, from the step's success check.
+    // We cannot use `joinStep.host`, because a demotion runs on another manager.
     const host = joinStep.goal.find(({ fact }) => isFact(fact, 'docker.swarm'))?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])

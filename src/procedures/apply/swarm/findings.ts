@@ -42,8 +42,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, swarm, facts),
     ...lastManagerFindings,
-    // Look for hosts in foreign swarms only if one of the playbook's managers has joined. Until then, "our"
-    // swarm cannot be identified.
+    // We can tell our swarm from a foreign swarm only after one of the playbook's managers has joined it.
     ...(lastManagerFindings.length > 0 ? [] : checkForeignSwarms(topology, swarm, primary, facts)),
     ...checkRenamedHosts(swarm, facts),
     ...checkDuplicateNodeNames(topology, swarm, primary, facts),

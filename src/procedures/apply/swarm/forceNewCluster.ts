@@ -44,8 +44,7 @@ export function buildForceNewClusterStep(
   // The other nodes know the manager by this address, which need not be the playbook's.
   const address = getSwarmField(facts, host, 'nodeAddr') ?? topology.hosts[host]?.address ?? host
   const nodeKey = findDecryptedKeyForNewCluster(topology, facts, host)
-  // The script may restart Docker only in a UCP cluster, because the recovery of a plain swarm does not warn the user of a
-  // restart.
+  // Allow a Docker restart only with UCP. The recovery of a plain swarm does not warn the user about restarts.
   const mayRestart = topology.ucp !== undefined
   return {
     ...stepDefaults,
@@ -55,9 +54,8 @@ export function buildForceNewClusterStep(
     section: SURVIVOR_SECTION,
     host,
     needs: [],
-    // Require only that the host is a manager. Its swarm need not be 'active', since a manager that was
-    // restarted alone stays 'pending'.
-    // The missing leader is not checked here but by the script, which asks several times in case an election is under way.
+    // Do not require an 'active' swarm, because a manager that was restarted alone stays 'pending'. The script checks that there
+    // is no leader. It asks several times, in case an election is under way.
     requires: [
       { fact: 'docker.swarm', host, is: { manager: true } },
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
@@ -132,8 +130,7 @@ export function buildRejoinManagerStep({ topology, host: primary }: SurvivingMan
       { ...swarmQuery(host), is: { state: 'active', manager: true, quorum: true } },
       ...(ucp ? [buildDatabasesRunningCheck(host)] : []),
     ],
-    // A manager may have rejoined in an earlier run and just be slow to become healthy.
-    // If only its health checks fail, repeat them before running this step, so that the manager is not wiped again needlessly.
+    // Give a manager time to become healthy before wiping it again. An earlier run may already have rejoined it.
     ...(ucp && { mayFollow: { checks: healthChecks(host), hosts: [host] } }),
     // A join can take five minutes, even after the engine has reported a timeout.
     withinSeconds: 900,

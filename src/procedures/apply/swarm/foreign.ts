@@ -83,8 +83,8 @@ function createForeignSwarmFinding(
       message: `host ${host} is still in a swarm${managerList}, but none of the playbook's managers is in that swarm any more`,
       help: `if a manager's old disk or a backup still exists, restore it. If not, run docker swarm leave --force on ${host}; apply then creates a new, empty swarm`,
     }
-  // This host is in a swarm, but the playbook's first manager is not. That manager may have been reinstalled.
-  // This host could then hold the last copy of the cluster's data, so the advice must not simply be to leave the swarm.
+  // Do not simply advise leaving the swarm.
+  // The playbook's first manager may have been reinstalled, and this host could then hold the last copy of the cluster's data.
   if (isPrimaryOutsideSwarm)
     return {
       ...common,

@@ -34,14 +34,13 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   const managesNothing = (host: HostName): boolean =>
     lacksManagerState(topology, facts, host) || wasGivenUp(facts, host) || isLockedAndDropped(host)
   if (!managers.every(managesNothing)) return []
-  // A host that the playbook lists as a worker may manage a swarm that has a leader.
-  // `checkOneManagerRemains` reports that case, so leave such hosts out here.
+  // Skip the workers that see a swarm leader. If such a worker is really a manager, `checkOneManagerRemains` reports it.
   const others = [
     ...listSpareHosts(topology),
     ...workers.filter(host => !diagnoseHost(facts, host).seesLeader),
   ]
-  // A host may still have outdated manager state from before the swarm removed it.
-  // That state is better than none, so report such a host too, unless one of the playbook's managers also has outdated state.
+  // Also report hosts with outdated manager state, since outdated state is better than none.
+  // That is unnecessary if one of the playbook's managers has outdated state too.
   const hasOldState = managers.some(host => wasGivenUp(facts, host))
   const former = others.filter(
     host => hasManagerState(facts, host) && !(hasOldState && wasGivenUp(facts, host)),

@@ -47,8 +47,8 @@ export function checkNoRemovedManagerStillRuns(topology: Topology, facts: Facts)
 }
 
 /**
- * Reports that all running managers of the playbook have outdated state, because a recovery removed them and the swarm went on
- * with other managers. This is an error if one of those other managers may still exist, and otherwise a warning.
+ * Reports that the playbook's running managers are all outdated: a recovery has replaced them with other managers.
+ * This is an error as long as one of those newer managers may still exist. If they are all lost, it is a warning.
  */
 export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): readonly Finding[] {
   const takeover = findSuccessorsOfOutdatedManagers(topology, facts)

@@ -57,7 +57,7 @@ export function checkManagerAddresses(
   facts: Facts,
 ): readonly Finding[] {
   const { hosts, swarm } = topology
-  // With `advertiseAddr` set, nodes advertise an interface whose address may differ from the playbook's.
+  // We cannot compare addresses if `advertiseAddr` is set, because it may name a different network interface.
   if (swarm?.advertiseAddr !== undefined) return []
   const nodes = listSwarmNodes(spec, facts)
   return spec.managers.flatMap((host): readonly Finding[] => {

@@ -22,9 +22,8 @@ export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 type Role = 'manager' | 'worker'
 
 /**
- * Returns the cluster without its unavailable nodes (those that are locked, failed or pending).
- * Returns undefined if a manager is unavailable and none of the others sees a leader.
- * The swarm could then seem not to exist, and the plan would create a second one.
+ * Returns the cluster without the nodes that are locked, failed or pending.
+ * Returns undefined if leaving them out could hide an existing swarm, because the plan would then create a second swarm.
  */
 export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   cluster: Spec,

@@ -29,9 +29,8 @@ export function checkJoinKeepsQuorum(
     host => !voterNames.includes(host) && getHaltReason(facts, host) === undefined,
   )
   if (joining === undefined) return []
-  // True if the plan will repair this stopped manager before the new manager joins.
-  // Managers are handled in playbook order, so it must be listed earlier. It must also be reachable.
-  // The plan does not repair a swarm node that is locked, failed or pending.
+  // True if the plan will repair this stopped manager before the new manager joins. Managers are handled in playbook order.
+  // An unreachable, locked, failed or pending manager is not repaired.
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&

@@ -44,7 +44,7 @@ export function findSwarmOutage(facts: Facts, host: HostName, section: string): 
   return { severity: 'error', path: ['hosts', host], host, code, message, help }
 }
 
-/** Reports a swarm that cannot elect a leader, because at least half of its managers were rebuilt or cannot be asked. */
+/** Reports a swarm that cannot elect a leader, because at least half of its managers were reinstalled or are unreachable. */
 export function checkQuorumCanReturn(
   topology: Topology,
   spec: ClusterSpec,

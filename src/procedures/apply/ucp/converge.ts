@@ -81,13 +81,11 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
     isUpgrade || interleavedUpgrade
       ? buildDisableContentTrustSteps(ucp, primary, facts, afterPreparation)
       : []
-  // Do not add the steps that turn off content trust if Docker Engine, UCP and DTR are upgraded in turns.
-  // The plan for that kind of upgrade already contains them.
+  // An upgrade that alternates between Docker Engine, UCP and DTR has its own steps to turn off content trust.
   if (!interleavedUpgrade) steps.push(...trustSteps)
   const afterTrust = interleavedUpgrade ? afterPreparation : stepIdsOrElse(trustSteps, afterPreparation)
   const upgrades = buildUpgradeUcpSteps(topology, topology.ucp, facts, primary, afterTrust)
-  // Returns the image downloads that a host must wait for before it joins UCP.
-  // The list is empty if the plan first upgrades UCP or removes nodes, because those steps already wait for the downloads.
+  // Returns the image downloads that a host must wait for before it joins UCP. Upgrades and node removals already wait for them.
   const imagePullsOf = (host: HostName): readonly StepId[] =>
     upgrades.length > 0 || removalSteps.length > 0 ? [] : (imagePulls.ownPullsByHost.get(host) ?? [])
   const installOrUpgrade =
@@ -153,8 +151,7 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
     ...step,
     title: `${step.title}, after deleting the leftovers of UCP ${leftovers.version}`,
     run: [sweepUcpOp, ...step.run],
-    // If the leftovers are from the UCP version that the host is joining, deleting them loses nothing, because the join recreates
-    // them.
+    // Leftovers of the same UCP version are safe to delete, because the join recreates them.
     ...(leftovers.version !== ucp.version && { risk: 'irreversible' }),
   }
 }
@@ -297,8 +294,7 @@ function buildEnsureLicenseStep(
         ? { ...licenseQuery(host), is: { expires: expiry } }
         : buildLicenseStoredCheck(host),
     ],
-    // In a new swarm, UCP gets its licence from the installer or from a backup, so there is nothing to upload.
-    // If the swarm already exists, this step uploads the licence.
+    // Upload the licence only to an existing swarm. In a new swarm, UCP gets it from the installer or from a backup.
     run:
       lookUpAnswer(ucpNodeQuery(host), facts) === null && !isActiveNode(facts, host)
         ? []

@@ -46,10 +46,7 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
   return [createFinding('RB0838', ['ucp', 'controllerPort'], message, help, host)]
 }
 
-/**
- * Returns the query that reads UCP's Kubernetes pod address range.
- * No query is needed if the playbook has `dtr`: UCP's configuration, which holds the range, is then read anyway.
- */
+/** Returns the query for UCP's Kubernetes pod address range. With DTR it is not needed, since we read that configuration anyway. */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
   return ucp && first !== undefined && !dtr ? [podRangeQuery(ucp, first)] : []

@@ -8,8 +8,8 @@ import type { Node } from '../../../products/docker/nodeState.ts'
 import { buildPromoteWorkerStep, indexCurrentSwarmNodesByHostname } from '../swarm/roles.ts'
 
 /**
- * Lists the swarm workers that the playbook lists as managers, for example because a recovery has demoted them. Returns none if
- * the plan also needs a demotion or an upgrade. The user must then change the roles by hand first.
+ * Lists the workers that must be promoted to match the playbook, for example after a recovery has demoted them.
+ * Returns none if a demotion or an upgrade is also due. The user must then change the roles by hand first.
  */
 export function listWorkersToPromote(topology: Topology, ucp: UcpSpec, facts: Facts): readonly Node[] {
   const nodes = [...indexCurrentSwarmNodesByHostname(ucp, facts).values()]

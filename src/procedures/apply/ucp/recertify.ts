@@ -18,9 +18,8 @@ import {
 import { buildBackInLoadBalancerChecks, waitForPeers } from '../../upgrade/inService.ts'
 
 /**
- * Replaces UCP's certificate on one manager at a time.
- * A change of CA in a cluster with DTR is not handled here. DTR must be told to trust the new CA midway, so the DTR module plans
- * those steps.
+ * Replaces UCP's certificate on one manager at a time. If the CA changes too and the cluster has DTR, the DTR plugin plans this
+ * work, because DTR must start trusting the new CA halfway through.
  */
 export function buildReplaceCertificateSteps(
   topology: Topology,
@@ -31,8 +30,8 @@ export function buildReplaceCertificateSteps(
   const { certificates } = ucp
   if (!certificates || !isUcpInstalled(ucp, facts)) return []
   if ((topology.dtr?.replicas.length ?? 0) > 0 && findManagersAwaitingNewCa(ucp, facts).length > 0) return []
-  // A manager that starts or joins during this plan gets the certificate that the running managers have now.
-  // So if their certificate is being replaced, that manager needs a replacement step too.
+  // A manager that starts or joins during this plan inherits the old certificate from the running managers.
+  // So it needs a replacement step too.
   const isChanging = ucp.managers.some(
     host =>
       isUcpOnHost(facts, host) &&
@@ -56,8 +55,8 @@ export function buildReplaceCertificateStep(
   const drainOps = takeOutOfBalancers(topology, facts, host, ['ucp'])
   const enableOps = putBackIntoBalancers(topology, facts, host, ['ucp'])
   const renewed = [buildCertificateServedCheck(ucp, certificates, host), buildUcpHealthyCheck(ucp, host)]
-  // If the manager already serves the new certificate, do not also check that it is in the load balancer.
-  // A failed check makes this step run, so a manager that someone took out of the load balancer would be restarted for nothing.
+  // Skip the load balancer check if the manager already serves the new certificate.
+  // A failing check makes this step run, which would needlessly restart a manager that someone has drained.
   const isDone = renewed.every(check => checkHolds(check, facts))
   const goal = [...renewed, ...(isDone ? [] : buildBackInLoadBalancerChecks(topology, facts, host, ['ucp']))]
   const restart: readonly Op[] = [

@@ -38,8 +38,8 @@ function wouldLoseData(topology: Topology, facts: Facts, { service, path, host }
   if (!difference?.changes.length || difference.restarts === false) return false
   const mount = declaredSpec.TaskTemplate.ContainerSpec.Mounts?.find(({ Target }) => Target === path)
   if (!mount || (mount.Type === 'volume' && !mount.Source)) return true
-  // The new spec mounts a named volume or a folder where the anonymous volume was. Assume that the user has moved the data there.
-  // The exception is a volume that we query on the nodes: it must be seen to contain files.
+  // The service now mounts a named volume or a folder at this path, so assume that the user has moved the data there.
+  // If we can inspect that volume, make sure that it contains files.
   const volume = listVolumes(topology).find(({ name, isTracked }) => isTracked && name === nameMount(mount))
   return volume !== undefined && !findCopy(topology, facts, volume, host)?.isFilled
 }

@@ -23,8 +23,8 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
   // A recovery plan may exclude all managers, so there may be no manager to query.
   if (volumes.length === 0 || manager === '') return []
   const usage = readVolumeUses(topology, facts)
-  // A node that was removed from the playbook keeps its tasks and volumes until `--prune` removes it, so query such nodes too.
-  // If there is no swarm to tell us which hosts those are, query all hosts that have no role.
+  // Also query the nodes that were removed from the playbook, since they keep their tasks and volumes until `--prune`.
+  // Without a swarm to name those nodes, query all hosts that have no role.
   const hostsWithTasksOrValuedData = volumes.flatMap(({ name, decision: backupPolicy }) => {
     const { home: hostRecord, runsOn = [] } = usage?.volumes[name] ?? {}
     return hostRecord && isBackedUp(backupPolicy) ? [hostRecord.host, ...runsOn] : runsOn
@@ -86,8 +86,8 @@ export function withVolumeNodePinsBeforeDeploy(planDeployments: StepPlanner): St
 }
 
 /**
- * Makes each deployment keep the constraints that pin services to their volumes' nodes, and save the location of each volume that
- * has none saved yet. Locations are saved twice: before the deployment can move a service, and at its end for new volumes.
+ * Makes each deployment keep services pinned to their volumes' nodes, and record which node has each volume.
+ * Existing volumes are recorded before the deployment can move a service. New volumes are recorded at the end.
  */
 export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
   return context => {
@@ -95,8 +95,7 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
     const forecasts = forecastVolumes(topology, facts)
     const isDue =
       forecasts.some(({ located }) => !located.record) && !forecasts.some(({ isGivenUp }) => isGivenUp)
-    // `docker stack rm` may have deleted a volume's saved location, but it leaves the volume itself.
-    // Save the location of such unused volumes again.
+    // Record the location of unused volumes again. `docker stack rm` may have deleted that record, but it keeps the volume.
     const unused = forecasts.filter(
       ({ located, staysOn }) => staysOn && !located.record && located.runsOn.length === 0,
     )
@@ -104,8 +103,7 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
       ({ located: { volume }, staysOn }) => `${volume.name} ${getHostRecordOwner(volume)} ${staysOn}\n`,
     )
     return planDeployments({ ...context, topology: withPins(topology, facts) }).map(step => {
-      // If a deployment was interrupted, the `stack.wait` step finishes it, so that step must save the volumes' locations too.
-      // A wait step that finishes a deployment can be recognized by its `undo`.
+      // A `stack.wait` step that has an `undo` finishes an interrupted deployment. So it must record the volumes' locations too.
       if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
       const record = buildRecordOp(step.host, {
         fact: volumeUsageQuery(topology, step.host),
@@ -113,7 +111,7 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
       })
       const before = [record]
       if (unused.length > 0) before.push(buildRecordOp(step.host, unusedLines.join('')))
-      // The step's first operation starts the release, and its last marks the release as finished. Insert ours between the two.
+      // Record the locations while the release is in progress, that is, after the step's first operation and before its last.
       const run = step.run.toSpliced(-1, 0, record)
       return { ...step, run: step.kind === 'stack.deploy' ? run.toSpliced(1, 0, ...before) : run }
     })

@@ -1,4 +1,4 @@
-// Helps with a volume whose node is gone: finds where the data was, and which edit would let the volume's services run elsewhere.
+// Helpers for a volume whose node is gone. They find where the data was, and how its services could run on another node.
 import { isActiveNode } from '../../../diagnosis/hosts.ts'
 import { findCopy, listNodeHosts, locateVolumes } from '../../../diagnosis/volumes.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
@@ -29,9 +29,8 @@ export function listVolumesOnHosts(topology: Topology, facts: Facts, hosts: read
 }
 
 /**
- * Chooses the node for a volume's test restore: `volumeHost`, or another node if that host is unreachable.
- * A database dump is always tested on `volumeHost` if its service mounts further volumes or folders.
- * Without those mounts, a good backup might fail the test on another node.
+ * Chooses the node for a volume's test restore. Prefers `volumeHost`, and falls back to another node if it is unreachable.
+ * There is no fallback for a database that has further mounts, because a good backup might fail the test without them.
  */
 export function chooseTrialNode(
   topology: Topology,

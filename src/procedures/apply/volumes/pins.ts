@@ -30,8 +30,8 @@ type Pin = ReturnType<typeof choosePins>[number]
 const UNPIN = ''
 
 /**
- * Lists the hosts that may have a volume's data. Even a volume whose location was never saved may have data, for example on a
- * worker whose managers were all lost. For a bind mount, the host must have the mounted folder.
+ * Lists the hosts that may have a volume's data.
+ * A volume can have data even if runbook never recorded its location, for example after all managers were lost.
  */
 function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
   const { volume } = located
@@ -46,8 +46,8 @@ function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): r
 }
 
 /**
- * For each service, chooses the node to pin it to (`host`). Also decides whether a separate step must add that placement
- * constraint before the stacks are deployed (`isEarly`) or afterwards (`isLate`).
+ * Chooses the node to pin each service to. Also decides when a separate step must add the placement constraint: before the stacks
+ * are deployed (`isEarly`) or afterwards (`isLate`).
  */
 const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
   const forecasts = forecastVolumes(topology, facts)
@@ -63,10 +63,9 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
       const [volumeHost] = volumeHosts.size === 1 && canBePinned(spec) ? volumeHosts : []
       const wanted = volumeHost ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
       const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined
-      // A service that changes gets its node constraint with the deployment. An unchanged service needs a separate step for that.
+      // Only an unchanged service needs a separate step to pin it. A changed service gets its constraint when it is deployed.
       const isDue = live !== host && difference?.changes.length === 0
-      // Adding a constraint updates the service, and any update resumes a paused rollout.
-      // So if the service is not ready, add a new constraint after the deployments.
+      // Pin a service that is not ready only after the deployments. Adding a constraint now could resume its paused rollout.
       const isEarly = isDue && (progress?.ready === true || live !== undefined)
       const isLate = host === undefined ? hasNoNodeYet && canBePinned(spec) : isDue && !isEarly
       return { stack, key, name: spec.Name, live, host, isEarly, isLate }
@@ -75,9 +74,8 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
 })
 
 /**
- * A service with a volume is pinned to that volume's node by a placement constraint.
- * This adds those constraints to the stacks' settings, so that a deployment does not remove them.
- * Services that a restore deploys without tasks are left out; they are pinned when they are started.
+ * Adds placement constraints to the stacks' settings, so that a deployment keeps each service on the node with its volume.
+ * Services that a restore deploys stopped are pinned later, when they are started.
  */
 export const withPins = cacheByPair((topology: Topology, facts: Facts): Topology => {
   const pins = choosePins(topology, facts)

@@ -77,8 +77,7 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
   return volumes.map(located => {
     const { volume } = located
     const volumeHost = findHostWithData(located)
-    // If `release` is set, that stored release is used instead of the Compose files, so the constraints in those files cannot
-    // move a service.
+    // A saved release is being deployed, not the Compose files. So the constraints in those files cannot move the service.
     if (volume.stack.release !== undefined) {
       const finding =
         reportVolumeOnSilentFormerNode(topology, located) ?? reportLostOrStrandedData(topology, located, true)
@@ -89,8 +88,7 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
     const getsPin = (user: VolumeUser): boolean =>
       canBePinned(user.spec) &&
       located.is !== 'stranded' &&
-      // Do not pin the service to a node that the playbook drains.
-      // If the user accepts the data loss, the service moves elsewhere.
+      // Do not pin the service to a node that the playbook drains. The service will move if the user accepts the data loss.
       topology.swarm?.nodes?.[volumeHost ?? '']?.availability !== 'drain' &&
       nodes.every(node => node.name !== volumeHost || fitsNode(user, node))
     const movable = volume.users.find(
@@ -151,8 +149,8 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
 }
 
 /**
- * Reports a volume whose data is lost.
- * Also reports a volume whose service runs on a different node than the data, unless the plan moves the service back.
+ * Reports a volume whose data is lost, or whose service runs on the wrong node.
+ * A wrong node is not reported if the plan moves the service back.
  */
 function reportLostOrStrandedData(
   topology: Topology,
@@ -175,10 +173,7 @@ function reportLostOrStrandedData(
   return hasBackups(volume) ? finding : refuseOnlyApply(topology, finding)
 }
 
-/**
- * Reports that the playbook drains the node that has a volume, so the service that is pinned there stays down.
- * If the user accepts this error, the volume's data is still kept.
- */
+/** Reports that the playbook drains a volume's node, which keeps the volume's service down. Accepting this error loses no data. */
 function reportVolumeOnDrainedNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
   if (!isWithItsService(located) || !hasBackups(volume) || deploysOnlyStacks(topology)) return undefined
@@ -223,20 +218,19 @@ function reportDataLeftBehind(
   const { volume, host, runsOn, copy } = located
   const node = nodes.find(({ name }) => name === host)
   const user = movable ?? volume.users[0]
-  // If the volume's host is unreachable and its service is not running, the plan makes nothing worse.
+  // Report nothing if the volume's host is unreachable and the service is already down. The plan cannot make that worse.
   if (!node || !user || (!copy && runsOn.length === 0)) return undefined
   const isLeaving = node.closed === 'is removed'
   const stillFits = fitsNode(user, node)
   const cause = stillFits ? explainWhyNodeEvictsTasks(node, upgraded) : 'no longer meets its constraints'
   const otherNodes = nodes.filter(other => other !== node && takesTasks(other))
-  // The plan drains nodes before it deploys the stacks.
-  // At that point a service still has its old placement constraints, so check those too.
+  // Check the service's current placement constraints too. Nodes are drained before the new constraints are deployed.
   const mayMoveNow = ({ spec }: VolumeUser): boolean =>
     otherNodes.some(other => mayMeetConstraints(other, uses?.services?.[spec.Name]?.constraints))
   const untied =
     runsOn.length > 0 && volume.users.find(one => uses?.services?.[one.spec.Name] && mayMoveNow(one))
-  // The error below advises `--only STACK`, which pins the service to the volume's saved location.
-  // Do not give that advice if the data is actually on a different host.
+  // The error below suggests `--only STACK`, which pins the service to the host recorded for the volume.
+  // That is bad advice if the data is on another host.
   const isStrandedByRecord = located.is === 'stranded' && located.record?.host !== host
   if (!isLeaving && !movable && cause && untied && stillFits && !isStrandedByRecord)
     return reportDataOutOfReach(

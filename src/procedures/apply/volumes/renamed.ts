@@ -1,4 +1,4 @@
-// Docker cannot rename a volume: under another name, a service gets an empty one.
+// Detects renamed volumes. Docker cannot rename a volume, so the service would get a new, empty one.
 import { locateVolume } from '../../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -20,8 +20,8 @@ export function checkRenamedVolumes(topology: Topology, facts: Facts): readonly 
     deployed.some(spec => listMounts(spec).some(([, mounted]) => mounted === name))
   const isNew = (volume: Volume): boolean => {
     if (volume.isTracked) return isNewVolume(locateVolume(topology, facts, volume))
-    // We do not query the nodes for this volume, so we have to infer whether it is new.
-    // Docker creates a missing volume empty, unless the volume is external or has a driver.
+    // We have not queried the nodes for this volume, so infer whether it is new. Docker creates missing volumes empty.
+    // It does not do so for external volumes or volumes with a driver.
     return volume.isCreatedEmpty && !volume.decision?.disposable && !isMounted(volume)
   }
   const replacements = stacks.flatMap(({ services }) =>

@@ -24,14 +24,13 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
         .filter(([, config]) => config?.Order === 'start-first')
         .map(([key]) => key)
       if (!isWriter || startingFirst.length === 0) return []
-      // A pull request review hides the warnings that existed before the change.
-      // Use different words if this plan restarts the service, so that the warning then shows up as new.
+      // Change the wording if this plan restarts the service.
+      // Pull request reviews show only new warnings, and this one must be seen.
       const update = wouldRestart(topology, facts, user) ? 'this update' : 'the next update'
       const message = `with start-first, ${update} of service ${user.key} may run two tasks that write to volume ${volume.name}, which corrupts a database`
       const help = `write \`order: stop-first\` in its ${startingFirst.join(' and ')}`
       const finding = createFinding('RB1454', getVolumePlaybookPath(volume), message, help)
-      // If `release` is set, that stored release is used instead of the Compose files.
-      // Their settings then do no harm, so just warn.
+      // Just warn if a saved release is being deployed. The unsafe setting in the Compose files is not used then.
       const isDeployedDatabase = isDatabase(volume, user) && user.stack.release === undefined
       return isDeployedDatabase ? finding : { ...finding, severity: 'warning' as const }
     }),
