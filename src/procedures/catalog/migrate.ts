@@ -21,7 +21,7 @@ const migrationKinds: readonly KindDoc[] = [
     kind: 'migrate.arrive',
     title: "Wait until DTR's host name points to the target registry",
     when: "In `migrate cutover` or `migrate back`, if clients keep using DTR's host name.",
-    does: "Waits until DTR's host name leads to the expected registry, as seen from every Docker host. If runbook does not manage your load balancer, you must change DNS or the load balancer yourself during this step.",
+    does: "Waits until every Docker host reaches the target registry under DTR's host name. If runbook does not manage your load balancer, you must change DNS or the load balancer yourself during this step.",
     care: 'Waits up to an hour; `runbook resume` waits another hour. Clients that still reach DTR after a cutover can pull, but not push.',
   },
   {

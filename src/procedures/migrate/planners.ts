@@ -95,7 +95,7 @@ function buildCutoverSteps(
   const switched = withSection(SECTIONS.cutover, then([last.id]))
   const opened = {
     ...buildReadOnlyModeStep(dtrTopology, replica, false, listLeafStepIds([last, ...switched])),
-    title: 'Allow pushes to DTR again; no client is sent to it any more',
+    title: 'Turn off read-only mode in DTR, now that its clients have moved',
     section: SECTIONS.afterwards,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }

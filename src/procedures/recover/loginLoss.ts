@@ -50,7 +50,7 @@ const managersPath = ['ucp', 'managers']
 
 export const loginLoss: Recipe = defineRecoveryRecipe({
   name,
-  title: 'The registry is running, but cannot check logins with UCP',
+  title: 'DTR is running, but logins fail because it cannot verify them with UCP',
   when: 'Replicas report a working database and answer every login with a server error, or refuse a login that UCP accepts. So pushes and private pulls fail.',
   outline: [
     'bring back the manager or load balancer that DTR uses for logins: logins then work again at once',

@@ -73,7 +73,7 @@ function buildStartEmptyStep(topology: Topology, manager: HostName, { volumes, f
 
 export const volumeNodeLoss: Recipe = defineRecoveryRecipe({
   name: 'volume-node-loss',
-  title: 'A node is gone for good, with a volume that has no backup',
+  title: 'A node is permanently lost, and its volume has no backup',
   when: 'The swarm works, but a service is waiting for the node that has its data.',
   outline: [
     'bring the node or its disk back: it has the only copy',

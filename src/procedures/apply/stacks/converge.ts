@@ -153,7 +153,7 @@ function buildRemoveStacksStep(topology: Topology, facts: Facts): readonly Step[
       ...defaults,
       id: `stack.remove@${query.host}`,
       kind: 'stack.remove',
-      title: `Remove stack ${former.join(', ')}; volumes stay`,
+      title: `Remove stack ${former.join(', ')}; keep the volumes`,
       host: query.host,
       run: [stackScriptOp(removeStacksScript, 'remove-stacks', former)],
       goal: [{ ...query, is: [] }],
