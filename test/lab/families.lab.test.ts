@@ -169,7 +169,7 @@ describe.skipIf(reason !== undefined).each(['dnf', 'zypper'])('hosts with %s and
     await first.done('bundle', first.file)
     const last = join(to, readdirSync(to).at(-1) ?? '')
     renameSync(last, `${last}.away`)
-    expect((await first.run(['plan', first.file])).out).toContain('RB0231')
+    expect((await first.run(['plan', first.file])).err).toContain('RB0231')
     renameSync(`${last}.away`, last)
     await first.done('apply', first.file, '--yes')
 

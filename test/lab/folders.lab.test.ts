@@ -85,12 +85,14 @@ describe.skipIf(reason !== undefined)('data in bind mounts, of services that are
 
   test('a restore keeps what it replaces, and moves the pin', async () => {
     await on('w2', 'echo later >/srv/html/later')
-    expect(await restore('--volume', '/srv/html')).toContain('is now /srv/html.before-')
+    expect(await restore('--volume', '/srv/html')).toContain('the old data is now in /srv/html.before-')
     expect([await on('w2', DESCRIBE), await on('w2', 'cat /srv/html.before-*/later')]).toEqual([
       files,
       'later',
     ])
-    expect(await restore('--volume', '/srv/shop/orders')).toContain('is now /srv/shop/orders.before-')
+    expect(await restore('--volume', '/srv/shop/orders')).toContain(
+      'the old data is now in /srv/shop/orders.before-',
+    )
     await restore('--volume', '/srv/shop/orders', '--to', 'w2')
     expect(await on('m1', 'docker service inspect shop_db')).toContain('NODE.HOSTNAME==w2')
     expect([await listTasks(), await type('plan', site.file)]).toEqual([

@@ -124,7 +124,9 @@ describe.skipIf(reason !== undefined)(
       await replaceManager('m2')
       expect(await type('status', 18)).toMatch(/DATA LOST.*Restore backup evening.*next: runbook repair/)
       const output = await type('repair --yes --restore evening')
-      expect(output).toMatch(/comes back: .*made by hand \(.*service edge_proxy\); volume wiki_pages/)
+      expect(output).toMatch(
+        /comes back: .*manually created objects \(.*service edge_proxy\); volume wiki_pages/,
+      )
       expect(output).not.toContain('Pa55')
       expect(await listServices()).toEqual(['edge_proxy', 'wiki_web'])
       expect(await readPage()).toBe('first\n')
@@ -148,7 +150,9 @@ describe.skipIf(reason !== undefined)(
       await type('restore --yes-name tools', 21)
       expect(await listServices()).toEqual(['agent', 'edge_proxy', 'wiki_web'])
       expect(await runIn('agent', 'ip address')).toContain(site.lab.host('m3').address)
-      expect(await type('status', 18)).toMatch(/AT RISK.*lacks secret token, service files, service mail/)
+      expect(await type('status', 18)).toMatch(
+        /AT RISK.*is missing secret token, service files, service mail/,
+      )
     })
 
     test('gets the rest by the same restore, once the secret and the volume are there', async () => {

@@ -1,4 +1,6 @@
 import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { products } from '../../src/procedures/catalog/products.ts'
 import { createProcessIo } from '../../src/cli/processIo.ts'
 import { checkHolds } from '../../src/plan/check.ts'
@@ -22,6 +24,8 @@ export interface ByHand {
 const QUESTION =
   /-- (\S+): does the output below show that ([^\n]*)\?\n[^]*?\[y: yes, n: no, Enter: ask again\] $|Type yes to go on: $|Value of (\S+) (\S+) on (\S+): $/
 const TITLE = /\n== (\d+)\. [^\n]*\n/g
+/** The script's comment above a step. Its number counts only the steps that are in the script. */
+const STEP_COMMENT = /^# (\d+)\. .* \((.+), risk: \w+\)$/gm
 
 /**
  * Runs the bash form of a plan at a terminal and answers what it asks as a careful person would: looks at the host in another window, by
@@ -49,7 +53,11 @@ export async function byHand(
   const sessions = openSessions(hosts, runtime.connect)
   const checks = checksOf(plan)
   const lates = latesOf(plan)
-  const goalless = new Set(plan.steps.flatMap((step, i) => (step.goal.length === 0 ? [i + 1] : [])))
+  const goallessIds = new Set(plan.steps.filter(({ goal }) => goal.length === 0).map(({ id }): string => id))
+  const comments = [...readFileSync(join(directory, script), 'utf8').matchAll(STEP_COMMENT)]
+  const goalless = new Set(
+    comments.flatMap(([, number, id = '']) => (goallessIds.has(id) ? [Number(number)] : [])),
+  )
 
   const isSo = async (words: string): Promise<boolean> => {
     const check = checks.get(words)

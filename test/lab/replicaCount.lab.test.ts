@@ -74,7 +74,7 @@ describe.skipIf(reason !== undefined)("DTR's number of replicas changes, on real
   })
 
   test('three become five again, with the same machines', async () => {
-    expect(await apply(FIVE)).toMatch(/as a worker, after clearing[^)]* on d5\)/)
+    expect(await apply(FIVE)).toMatch(/as a worker, after deleting its old swarm state[^)]* on d5\)/)
     await expectReplicas(FIVE)
   })
 
@@ -84,7 +84,9 @@ describe.skipIf(reason !== undefined)("DTR's number of replicas changes, on real
       (await listNodes()).filter(line => line.endsWith('Down')).length === 2 ? true : undefined,
     )
     const { out, err } = await runbook(directory, ['repair', 'lab.yml', '--yes', '--give-up', 'd4,d5'])
-    expect(`${out}${err}`.replaceAll(/\s+/g, ' ')).toMatch(/Remove \w+ replica \w+ on d\d and \w+ replica/)
+    expect(`${out}${err}`.replaceAll(/\s+/g, ' ')).toMatch(
+      /Remove the \w+ replica (on|of) d\d and the \w+ replica/,
+    )
     expect(Object.keys((await clusterStatus(lab, 'd1'))?.replica_health ?? {}), out + err).toHaveLength(3)
     await apply(THREE)
     await expectReplicas(THREE)

@@ -78,7 +78,7 @@ describe.skipIf(reason !== undefined)("a pipeline's day on a real swarm", () => 
     expect(await inspect('api', 'TaskTemplate.ContainerSpec.Env')).toBe('[OWNER=1000]')
     expect(await plan()).toMatch(/^(?!.*warning).*no changes/)
     write('compose.yml', renderCompose(2, 'internal: true'))
-    expect(await plan()).toContain('network shop_default differs in internal, and')
+    expect(await plan()).toContain('network shop_default differs in internal, but')
     write('compose.yml', renderCompose())
   })
 
@@ -89,7 +89,8 @@ describe.skipIf(reason !== undefined)("a pipeline's day on a real swarm", () => 
     await apply('--only', 'shop_web', '--set', 'tag=2')
     expect(await m1.must("docker service inspect shop_api --format '{{.Version.Index}}'")).toBe(api)
     expect(await inspect('web', 'Mode.Replicated.Replicas')).toBe('3')
-    expect(await plan()).toContain("TAG of stack shop goes from 2 back to the playbook's 1")
+    expect(await plan()).toContain('no changes')
+    expect(await inspect('web', 'TaskTemplate.ContainerSpec.Image')).toContain('talk:2@')
     site.set('stacks.shop.keep.variables', ['TAG'])
     expect(await plan()).toContain('no changes')
   })

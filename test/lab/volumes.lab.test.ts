@@ -138,7 +138,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
       'is marked as suspect, because volume shop_orders has 0 rows',
     )
     expect(await type('restore', site.file, '--volume', 'orders', '--yes-name', 'volumes')).toMatch(
-      /is now volume shop_orders\.before-\d/,
+      /the old data is now in volume shop_orders\.before-\d/,
     )
     expect(await sumUpTo(backedUp.last)).toBe(backedUp.sum)
   })
