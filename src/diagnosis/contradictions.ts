@@ -82,7 +82,9 @@ function listNodeSettings(topology: Topology): readonly Setting[] {
       const labelsQuery = { ...nodeLabelsQuery(manager), args: { name: node } }
       const nodeQuery = buildNodeByNameCheck(manager, node, {})
       if (labels)
-        settings.push(defineSetting('swarm.nodes', `the labels of ${node}`, labelsQuery, { labels }, {}))
+        settings.push(
+          defineSetting('swarm.nodes', `the list of ${node}'s labels`, labelsQuery, { labels }, {}),
+        )
       if (availability !== 'active')
         settings.push(
           defineSetting('swarm.nodes', `the availability of ${node}`, nodeQuery, { availability }, {}),
@@ -120,7 +122,7 @@ function listRegistrySettings(topology: Topology): readonly Setting[] {
         { serves: true },
       ),
       ...digests.map(valueCheck =>
-        lingering({ key: 'registry', name: "the registry's configuration files", valueCheck }),
+        lingering({ key: 'registry', name: "the registry's configuration", valueCheck }),
       ),
     ]
   })

@@ -2,7 +2,7 @@ import { mapValues } from '../../plan/collections.ts'
 import { type Drill, nameStage, type Phase } from '../../plan/drill.ts'
 import { cannotBeUndone } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
-import { nameQuorums } from '../../plan/quorumNames.ts'
+import { listQuorumNames } from '../../plan/quorumNames.ts'
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
@@ -224,7 +224,11 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, style: Style):
     // Quorums with the same counts share a column.
     const columns = [...Map.groupBy(names, formatColumn).values()]
     const rows = phases.map(phase => [phase.id, ...columns.map(([name = '']) => formatCell(phase, name))])
-    lines.push(...alignColumns([['after', ...columns.map(nameQuorums)], ...rows]).map(line => `  ${line}`))
+    // Each name gets its own line in the heading, so that the table fits 80 columns.
+    const headings = [['after'], ...columns.map(listQuorumNames)]
+    const height = Math.max(...headings.map(heading => heading.length))
+    const headingRows = Array.from({ length: height }, (_, i) => headings.map(heading => heading[i] ?? ''))
+    lines.push(...alignColumns([...headingRows, ...rows]).map(line => `  ${line}`))
   }
   const services = report.expected.services.map(
     metrics =>

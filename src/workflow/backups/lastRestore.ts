@@ -33,8 +33,9 @@ export async function rememberRestore(
     io.err(`note: ${place} could not record this restore: ${sanitizeOutput(error.message)}\n`)
   }
   await openLocalNotes(playbook).put(nameLocalNote(playbook), streamText(text)).catch(warnOf('this machine'))
-  const isStillKept = await store.text(`${note.set}/set.json`).then(Boolean, warnOf('the store'))
-  if (isStillKept) await store.put(`${note.set}/${NOTE_FILE}`, streamText(text)).catch(warnOf('the store'))
+  const isStillKept = await store.text(`${note.set}/set.json`).then(Boolean, warnOf('the backup store'))
+  if (isStillKept)
+    await store.put(`${note.set}/${NOTE_FILE}`, streamText(text)).catch(warnOf('the backup store'))
 }
 
 /**

@@ -64,7 +64,7 @@ loadBalancer: { kind: haproxy, hosts: [lb1], registry: { name: registry.example.
   expect(text).toContain(
     `w2 is treated as a replaced machine: its address is now 198.51.100.42, but ${knownBy} still has 198.51.100.32`,
   )
-  expect(text).not.toContain('w1 counts as')
+  expect(text).not.toContain('w1 is treated as')
   expect(code, text).toBe(0)
   expect((await type('runbook plan shop.yml')).text).not.toContain('RB0247')
 })

@@ -59,7 +59,7 @@ function perform(op: Op, from: string): void {
 it('makes the same files as Ansible', async () => {
   writeFileSync(join(folder, 'files/hosts'), 'here ansible_host=198.51.100.1 ansible_user=root\n')
   const result = await run('files', { inventory: 'hosts' })
-  expect(result.out).not.toMatch(/not carried over: (?!its condition never holds)/)
+  expect(result.out).not.toMatch(/not carried over: (?!the task's condition is never true)/)
   const to = join(folder, 'to')
   mkdirSync(to)
   await loadStepTools()
@@ -97,7 +97,7 @@ it('translates a playbook with its roles, templates and inventory, and says what
     'Differs in some cases:',
     'Without effect on the hosts:',
   ])
-  expect(result.out.match(/the command runs in the folder .*\n.*/g)).toEqual([
+  expect(result.out.match(/the command runs in \/, .*\n.*/g)).toEqual([
     expect.stringMatching(/\n {2}also site\.yml:\d+: Migrate$/),
   ])
   expect(result.out).toMatch(/^\d+ values and tasks: \d+ carried over/m)

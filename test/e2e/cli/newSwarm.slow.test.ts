@@ -167,6 +167,8 @@ function stopWorkerOfUnknownManager({ simulation }: Operated, host: string): voi
   Object.assign(getOsState(simulation, host).services['docker'] ?? {}, { active: false })
 }
 
+const LEAVES = /Leave the lost swarm (on |\([^)]*)w2/
+
 it.each([
   ['leaves, if managers advertise other addresses', ', advertiseAddr: eth1', true],
   ['stays, if the addresses show that it is a stranger', '', false],
@@ -177,14 +179,14 @@ it.each([
   editPlaybook(site, '[m1], workers: [w1, w2]', `[m1, w1, w2]${key}`)
   editFile(site, 'shop.yml', 'node.role == worker', 'node.role == manager')
   const { text } = await site.type('runbook restore site.yml --dry-run')
-  expect(text.includes('Make w2 leave'), text).toBe(leaves)
+  expect(LEAVES.test(text), text).toBe(leaves)
 })
 
 it("a stopped worker of somebody else's swarm is not made to leave it", async () => {
   const site = await openShop()
   stopWorkerOfUnknownManager(site, 'w2')
   await replaceHosts(site, ['m1', 'w1'])
-  expect((await site.type('runbook restore site.yml --dry-run')).text).not.toContain('Make w2 leave')
+  expect((await site.type('runbook restore site.yml --dry-run')).text).not.toMatch(LEAVES)
 })
 
 it('a machine of the lost site that returns is named, and stopped', async () => {

@@ -21,7 +21,7 @@ it('does not call a manager silent that has a successor, and works', async () =>
   editPlaybook(site, '198.51.100.11', '198.51.100.14')
   const { text } = await site.type('runbook status shop/production.yml')
   expect(text).toContain('working member')
-  expect(text).not.toMatch(/[Ee]ngine does not answer|as a worker again/)
+  expect(text).not.toMatch(/[Ee]ngine does not answer|as a node again/)
 })
 
 it('names the variable of a secret that differs from what the members run with', async () => {

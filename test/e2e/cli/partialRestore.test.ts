@@ -181,7 +181,9 @@ it('points to restic in the plan once the last set is large', async () => {
   expect(await type(0, 'backup create site.yml --yes --backup first')).not.toContain('restic')
   const record = join(site.folder, 'backups/first/images.tar.record.json')
   writeFileSync(record, readFileSync(record, 'utf8').replace(/"bytes": \d+/, '"bytes": 200000000000'))
-  expect(await type(0, 'backup create site.yml --dry-run')).toContain('last 200.0 GB. With `backup.restic`')
+  expect(await type(0, 'backup create site.yml --dry-run')).toContain(
+    '(200.0 GB last time). With `backup.restic`',
+  )
 })
 
 it('advises a new backup at once if the spool is too small', async () => {

@@ -73,7 +73,7 @@ it('repairs a balancer as it was applied, and leaves the edit waiting', async ()
   expect(after.next.join()).not.toContain('apply')
   await site.type(`runbook apply ${FILE} --yes`)
   expect(site.readRecord('r1').applied?.sections.registry?.['port']).toBe(5001)
-  expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('An edit')
+  expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('A playbook edit')
 })
 
 it('takes a replacement from the playbook, and none of the other edits', async () => {
@@ -156,9 +156,9 @@ it('does not follow the only copy while the other hosts answer without one', asy
   for (const host of RECORD_HOSTS.filter(host => host !== 'r1'))
     Reflect.deleteProperty(site.filesOf(host), PATH)
   site.edit('registry', { foreignLayers: ['https://layers.example.com/'] })
-  expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('An edit')
+  expect((await site.type(`runbook status ${FILE}`)).text).not.toContain('A playbook edit')
   site.putRecord('r2', site.readCopy('r1'))
-  expect((await site.type(`runbook status ${FILE}`)).text).toContain('An edit')
+  expect((await site.type(`runbook status ${FILE}`)).text).toContain('A playbook edit')
 })
 
 it('stops following a change that was rolled back', async () => {
@@ -216,7 +216,9 @@ it.each([
     await site.applyWithoutRecording()
     site.edit('loadBalancer', keys)
     site.reinstall(['lb2'])
-    expect((await site.type(`runbook status ${FILE}`)).text.includes('An edit')).toBe('registry' in keys)
+    expect((await site.type(`runbook status ${FILE}`)).text.includes('A playbook edit')).toBe(
+      'registry' in keys,
+    )
     const { text } = await site.type(`runbook recover lb-loss ${FILE} --yes`)
     expect(text).toMatch(/RB1284.*the load balancer's .* is different on lb1/)
     expect(site.filesOf('lb1')['/etc/haproxy/haproxy.cfg']?.content).not.toMatch(/bind .*:443\b/)
@@ -225,8 +227,8 @@ it.each([
 
 it.each([
   ['dtr-ha', 'dtr', { replicas: [{ host: 'd1', httpsPort: 4443 }, 'd2', 'd3'] }, "DTR's port"],
-  ['registry-ha', 'registry', { uid: 5123 }, "the registry's files"],
-  ['registry-ha', 'loadBalancer', { address: { ip: '198.51.100.7', routerId: 77 } }, 'shared address'],
+  ['registry-ha', 'registry', { uid: 5123 }, "the registry's configuration is different on r1"],
+  ['registry-ha', 'loadBalancer', { address: { ip: '198.51.100.7', routerId: 77 } }, 'shared IP address'],
   ['swarm-ha', 'swarm', { managers: ['m1', 'm2', 'm3', 'w1', 'w2'], workers: [] }, 'role'],
 ])('sees in %s that an earlier version has applied %s: %j', async (name, section, keys, setting) => {
   const site = await openSite(name)
@@ -234,7 +236,7 @@ it.each([
   await site.applyWithoutRecording()
   const lost = name === 'registry-ha' ? 'r3' : 'm3'
   powerOff(site.simulation, lost)
-  expect((await site.type(`runbook status ${name}.yml`)).text).not.toContain('An edit')
+  expect((await site.type(`runbook status ${name}.yml`)).text).not.toContain('A playbook edit')
   const { text } = await site.type(`runbook recover power-cut ${name}.yml --without ${lost} --dry-run`)
   expect(text).toMatch(new RegExp(`RB1284.*${setting}`))
 })

@@ -17,7 +17,7 @@ it.each(['etcd', 'auth'])("a repair stops at UCP's %s, and goes on there even af
   expect([failed.code, failed.text.includes('Stage 2')]).toEqual([15, false])
   const applied = await site.type('runbook apply dtr-ha.yml --yes')
   expect(applied.text).toMatch(/RB0809.*runbook repair dtr-ha.yml/)
-  expect(applied.text).not.toMatch(/uninstall-ucp|every group has its quorum/)
+  expect(applied.text).not.toMatch(/uninstall-ucp|[Ee]very group has its quorum/)
   expectNoDeletingAdvice(await succeed(site, REPAIR))
 })
 

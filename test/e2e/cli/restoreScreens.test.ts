@@ -26,7 +26,7 @@ describe('backup create', () => {
     onTestFinished(site.close)
     const { text } = await site.type('runbook backup create web.yml')
     expect(text).toContain('there is nothing to back up')
-    expect(text).not.toContain("add a 'backup' section")
+    expect(text).not.toContain("has no 'backup' section")
   })
 })
 

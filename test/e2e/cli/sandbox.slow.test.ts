@@ -249,7 +249,7 @@ stacks:
     onTestFinished(() => expectExit('sandbox down', 0, '', other))
     await expectExit('backup create --yes', 0, '', inside)
     await expectExit('new drill --scenario backup --yes', 0, 'sends no request to wiki.example.com', inside)
-    await expectExit('drill run drill.yml --yes', 0, 'and is sent to site-spare instead', inside)
+    await expectExit('drill run drill.yml --yes', 0, 'its request is sent to site-spare instead', inside)
     const [drill = ''] = readdirSync(join(inside, '.runbook/drills'))
     const read = (file: string) => readFileSync(join(inside, '.runbook/drills', drill, file), 'utf8')
     const requests = new Set(read('restore.plan.json').match(/"[^"]*example\.com[^"]*"/g))

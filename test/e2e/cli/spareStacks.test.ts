@@ -152,7 +152,7 @@ describe('a whole copy', () => {
     expect((await succeed(site, 'runbook status spare.yml')).text).toMatch(
       /site-spare: ok Cut off from the network as a copy: spare1\..*cut-off.sh off/,
     )
-    expect((await succeed(site, 'runbook status site.yml')).text).not.toContain('Isolated')
+    expect((await succeed(site, 'runbook status site.yml')).text).not.toContain('Cut off from the network')
     await succeed(site, `${FILL} --volume orders`)
   })
 

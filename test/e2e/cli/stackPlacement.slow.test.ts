@@ -62,7 +62,7 @@ beforeAll(async () => {
   write('compose.yml', compose)
   const { code, text } = await site.type('runbook apply places.yml --yes')
   expect(code, text).toBe(0)
-  expect(text).not.toContain('no place')
+  expect(text).not.toMatch(/no suitable node|cannot schedule/)
 })
 afterAll(() => site.close())
 
@@ -79,7 +79,7 @@ describe('a plan says which services are left without a place', () => {
 
   it('by a removed worker, but not by one that only leaves the playbook', async () => {
     const withoutW2 = /^ {2}w2: .*\n|, w2/gm
-    expect(await planEdited('places.yml', withoutW2, '')).not.toContain('no place')
+    expect(await planEdited('places.yml', withoutW2, '')).not.toMatch(/no suitable node|cannot schedule/)
     const text = await planEdited('places.yml', withoutW2, '', ' --prune')
     expect(text).toContain(
       'service web of stack shop has no suitable node for 1 of its 2 tasks: w2 is removed',

@@ -103,7 +103,7 @@ describe('a plan', () => {
     untieDatabase()
     const moved = await run('apply FILE --yes --only shop')
     expect(moved.code, moved.text).toBe(15)
-    expect(moved.text).toContain('lies on w1, but its service now runs on w2')
+    expect(moved.text).toContain('is on w1, but its service now runs on w2')
   })
 
   it('refuses to go on with a service that an earlier version has let move away from its data', async () => {
@@ -658,7 +658,7 @@ describe('a restore', () => {
   it('of the managers neither waits for the node that a volume has left, nor keeps its old entry', async () => {
     await moveDatabaseAfterBackup()
     site.reinstall(['m1'])
-    expect(await followStatus()).toContain('Leave the lost swarm on w1')
+    expect(await followStatus()).toContain('Leave the lost swarm (step 2 on w1)')
     const nodes = Object.values(getSwarms(site.simulation)).flatMap(swarm => Object.values(swarm.nodes))
     expect(nodes.map(({ hostname }) => hostname).sort()).toEqual(['m1', 'w1', 'w2'])
     expect(await succeed('plan FILE')).toContain('no changes')

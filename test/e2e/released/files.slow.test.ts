@@ -192,7 +192,7 @@ it.each(releasesWith('backups-dtr').filter(([version]) => ['0d863de0', '86ba71fe
     writeFileSync(join(released, 'backups-dtr/moved.yml'), moved)
     const { run } = await serveHosts(released, 'backups-dtr', 'moved.yml')
     expect(await run('restore moved.yml --yes-name dtr-ha')).toMatch(
-      /comes back: the swarm, made anew[^]*DTR/,
+      /comes back: the swarm, re-created from the playbook[^]*DTR/,
     )
   },
   180_000,

@@ -141,7 +141,7 @@ describe.each(releasesWith('status/stack-down.json'))(
       const report = run('status stack.yml --json', 11)
       const earlierKeys = Object.keys(JSON.parse(read('stack-down.json')) as object)
       expect(Object.keys(JSON.parse(report) as object)).toEqual(expect.arrayContaining(earlierKeys))
-      expect(report).toContain('volume shop_orders lies on w1')
+      expect(report).toContain('Volume shop_orders is on w1')
     })
   },
 )
@@ -282,7 +282,12 @@ describe.each(releasesWith('notes/restored.json'))('a sandbox of %s', { timeout:
     const { run } = startSandbox(released, 'sandboxes/moved/sandbox')
     expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
     const { causes, backup } = JSON.parse(read('moved.json')) as { causes: object[]; backup: object }
-    expect(JSON.parse(run('status runbook.yml --json', 18))).toMatchObject({ causes, backup })
+    // The sentence for people has been reworded since. All other fields are as the release wrote them.
+    const problem = 'a backup is due: no backup was made since backup last-night was restored'
+    expect(JSON.parse(run('status runbook.yml --json', 18))).toMatchObject({
+      causes: causes.map(cause => ({ ...cause, problem })),
+      backup,
+    })
     run('plan runbook.yml --detailed-exitcode')
   })
 

@@ -87,7 +87,9 @@ describe('the catalogue of drills, rehearsed', () => {
     expect(out).toContain('14 actions, 5 checkpoints, 5h 20m planned')
     expect(out).toContain('== point of no return')
     expect(out.match(/== checkpoint: /g)).toHaveLength(5)
-    expect(out).toMatch(/after +swarm raft +UCP etcd +UCP auth store +DTR database/)
+    expect(out).toMatch(
+      /after +swarm managers +UCP's settings database \(etcd\) +DTR database\n +UCP's user database\n/,
+    )
   })
 
   it('tells what is up when a phase has ended, and not some time before', async () => {

@@ -54,7 +54,7 @@ tryCases('a backup with restic', standIn, `${given}\n${SUMMARY}; put volumes/v/_
   'is not counted as empty if its snapshot cannot be listed':
     'ends 1 save-volume v; never count err; never snapshot/1 out',
   'waits for the job of an earlier backup': `stub flock '[ $1 != -n ] && echo waited >>/host/calls'; ends 0 save-output a.dump true; [ "$(head -n 1 calls)" = waited ]`,
-  'that breaks off has its uploads indexed by the next': `export CODE=1; ends 3 save-volume v; CODE=0; ends 0 open write; says 'used again'`,
+  'that breaks off has its uploads indexed by the next': `export CODE=1; ends 3 save-volume v; CODE=0; ends 0 open write; says 'reusing the data'`,
   'of DTR has the blobs, and the tags in an archive of their own': `push team/a; stub restic 'echo "$*" >>/host/calls; cp /host/home/links.tar /host; cat /host/answer'
     ends 0 save-images /host/pointer dtr1 /host/storage shared 0; grep -q 'v2/blobs /host/home/links.tar' calls
     tar -tf links.tar >names; grep -q tags/1/current/link names; never blobs names`,
@@ -176,7 +176,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
     'that an interrupted backup has uploaded are not sent again': `head -c 3000000 /dev/urandom >$v2/blobs/large
       ends 0 save-images /host/pointer '' /host/storage '' 0
       rm -f repository/index/* repository/snapshots/*; : >home/unfinished
-      ends 0 save-images /host/pointer '' /host/storage '' 0; says 'used again'; grep -q '"addedBytes":[0-9]\\{1,5\\}}' pointer`,
+      ends 0 save-images /host/pointer '' /host/storage '' 0; says 'reusing the data'; grep -q '"addedBytes":[0-9]\\{1,5\\}}' pointer`,
   })
 
   describe.skipIf(process.getuid?.() !== 0)('as root, which a change of the user needs', () => {

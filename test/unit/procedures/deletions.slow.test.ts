@@ -312,7 +312,9 @@ describe('the summary of a plan', () => {
   it('still names the interruption of a step that also deletes', async () => {
     const lines = summarize((await playCase('a removed replica host that comes back')).observation)
     expect(lines).toContainEqual(
-      expect.stringMatching(/^interrupts: Delete the old swarm state and rejoin the swarm on d3/),
+      expect.stringMatching(
+        /^interrupts: Delete the old swarm state and rejoin the swarm \(step \d+ on d3\)/,
+      ),
     )
   })
 

@@ -249,7 +249,7 @@ describe.each(forges)('%s', forge => {
     for (const given of [env, { ...env, [token]: '' }]) {
       expect(await run('check', 'bare.json', given)).toBe(0)
       expect(await run('check', 'bare.json', given, { failOn: 'irreversible' })).toBe(12)
-      expect(out + err).toContain('no status check could be posted')
+      expect(out + err).toContain('no check was written')
     }
     await server.close()
   })

@@ -222,7 +222,7 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       })
       expect((await copy(dtr, harbor, 'shared/app')).warnings).toEqual([
         expect.stringMatching(/'in' .* may overwrite/),
-        expect.stringMatching(/'out' .* on to hub.example.com/),
+        expect.stringMatching(/'out' .* forwards matching images to hub.example.com/),
         expect.stringMatching(/project shared .*: bob$/),
       ])
     })

@@ -167,7 +167,7 @@ describe('approvals', () => {
   it('in CI need a branch whose rules hold, wherever there are rules', () => {
     expect(() =>
       requireApprovals({ file: 'plan.json' }, 'site.yml', loadSavedPlan('plan.json', io()), io()),
-    ).toThrow(/of which branch/)
+    ).toThrow(/no branch was named/)
     expect(() => check('plan.json', 'nosuch')).toThrow(/is not in this checkout/)
     expect(() => check('plan.json', '--help')).toThrow(/is not a valid branch name/)
   })
