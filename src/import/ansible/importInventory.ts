@@ -14,7 +14,7 @@ import {
 } from '../outcome.ts'
 import { reportAnsibleVariable, TASK_USER_VARIABLES } from './decisions.ts'
 import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
-import { convertInventoryValue } from './inventoryValues.ts'
+import { convertInventoryValue, MAY_BE_OVERRIDDEN } from './inventoryValues.ts'
 import {
   type VarsFiles,
   listHostLayers,
@@ -114,7 +114,7 @@ export function importInventory(
       const why =
         vault === undefined
           ? `${variable.file ?? ''} is encrypted, and the import does not decrypt it`
-          : `${vault} may override this variable`
+          : `${vault} ${MAY_BE_OVERRIDDEN}`
       addToReport(place, variable, reportDropped(why))
       const text = vault === undefined ? why : `${key}: ${why}`
       remarks.push({ path: splitVarsPath(at), text, todo: true })

@@ -9,6 +9,10 @@ interface ConvertedValue {
   readonly lost: readonly { readonly path: readonly string[]; readonly why: string }[]
 }
 
+/** Parts of remarks. The import of a playbook recognizes its inventory's remarks by them. */
+export const NOT_PLAIN_JINJA = 'uses more Jinja than a plain variable name'
+export const MAY_BE_OVERRIDDEN = 'may override this variable'
+
 const BUILTIN_VARIABLES: { readonly [name: string]: string } = {
   inventory_hostname: 'host.name',
   ansible_host: 'host.address',
@@ -40,7 +44,7 @@ export function convertInventoryValue(name: string, value: Json): ConvertedValue
     if (current.startsWith(UNSAFE)) return `\${{ ${JSON.stringify(current.slice(UNSAFE.length))} }}`
     return (
       convertPlainJinjaVariables(current) ??
-      drop(`'${current}' uses more Jinja than a plain variable name: rewrite it as a runbook expression`)
+      drop(`'${current}' ${NOT_PLAIN_JINJA}: rewrite it as a runbook expression`)
     )
   }
   return { value: visit(name, value, [name]), lost }

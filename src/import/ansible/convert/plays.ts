@@ -12,6 +12,7 @@ import { Handlers } from '../handlers.ts'
 import { buildHostCondition, RUNS_LOCALLY } from '../hostPatterns.ts'
 import { stripRoleOrPlaybookFolder, MAX_INCLUDE_DEPTH } from '../includes.ts'
 import { type Inventory, listHostsByGroup } from '../inventory.ts'
+import { MAY_BE_OVERRIDDEN, NOT_PLAIN_JINJA } from '../inventoryValues.ts'
 import { type InheritedContext, inheritKeywords, rejectOrWarnOfKeywords } from '../keywords.ts'
 import { convertPathGuards } from '../pathGuards.ts'
 import { resolveVariablesByHost, type VarsFiles } from '../precedence.ts'
@@ -19,7 +20,7 @@ import { ImportReport } from '../report.ts'
 import { convertRoleListToIncludeTasks, registerRoleHandlers } from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
 import { Scope } from '../scope.ts'
-import { hideUrlPasswords, isSecretVariable } from '../secretValues.ts'
+import { hideUrlPasswords, isSecretVariable, SECRET_NOT_COPIED } from '../secretValues.ts'
 import {
   type Settings,
   NO_SETTINGS,
@@ -377,13 +378,13 @@ class PlayConverter {
       todo('an encrypted file may also set ansible_user or ansible_become: such settings were not imported')
     // Drop outdated warnings. The inventory import skipped some secrets and Jinja values, but they have been converted since.
     const isSettled = (text: string): boolean =>
-      /a secret is not copied|more Jinja than|may override it/.test(text)
+      [SECRET_NOT_COPIED, NOT_PLAIN_JINJA, MAY_BE_OVERRIDDEN].some(part => text.includes(part))
     const ofInventory = hosts.draft.remarks.filter(
       ({ path, text }) => path[0] !== 'steps' && !isSettled(text),
     )
     const reportEntries = [
       ...reportSettings(settings),
-      ...hosts.reportEntries.filter(({ text }) => !text.includes('more Jinja than')),
+      ...hosts.reportEntries.filter(({ text }) => !text.includes(NOT_PLAIN_JINJA)),
     ]
     const differences = reportEntries.filter(({ weight }) => weight === 'differs').map(entry => entry.text)
     for (const text of new Set(differences))
