@@ -47,20 +47,20 @@ const subjects: { readonly [two: string]: string } = {
   '05': 'Storage',
   '06': 'Load balancer',
   '07': 'Network',
-  '08': 'What the hosts say',
+  '08': 'State of the hosts',
   '09': 'Custom steps',
   '10': 'Open-source registry',
   '13': 'Stacks',
 }
 
 /** The vendor has removed its old manuals; their versions stay in the history of the repository. */
-const history = 'Sources in `docker/docs` lead to the history of a page: open the version of your product.'
+const history = 'Sources in `docker/docs` link to the commit history of a page. Open the revision that matches your product version.'
 
 function findings(): string {
   const groups = [...new Set(codeDocs.map(one => one.code.slice(2, 4)))]
   return doc(
     'Findings',
-    'What `validate`, `plan` and `apply` may say. An error stops; a warning or a note does not. The same page is printed by `runbook explain CODE`.',
+    'The errors, warnings and notes that `validate`, `plan` and `apply` can report. An error stops the command; a warning or a note does not. `runbook explain CODE` prints the same text.',
     history,
     ...groups.flatMap(group => [
       `## RB${group}xx: ${subjects[group] ?? 'Others'}`,
@@ -88,7 +88,7 @@ function sourceLinks(sources: readonly string[] = []): string {
 function steps(): string {
   return doc(
     'Kinds of steps',
-    'What a plan is made of. `runbook explain KIND` prints the same, with the exact conditions and commands of one such step.',
+    'The kinds of steps that a plan can contain. `runbook explain KIND` prints the same text, with the exact conditions and commands of an example step.',
     history,
     ...kindDocs.map(
       ({ kind, title, when, does, care, sources }) =>
@@ -100,7 +100,7 @@ function steps(): string {
 function facts(): string {
   return doc(
     'Facts',
-    'The questions that hosts are asked, all of them read-only. An answer, `null` for *there is none*, or *could not tell*, which is never taken for `null`.',
+    'The read-only queries that runbook runs on hosts. Each returns a value, `null` if the thing does not exist, or *could not tell* if the query failed. A failed query is never treated as `null`.',
     table(
       ['fact', 'answer'],
       factDocs.map(({ name, about, secret }) => [
@@ -115,7 +115,7 @@ function support(): string {
   const names = { ucp: 'UCP / MKE', dtr: 'DTR / MSR', docker: 'Docker Engine / MCR' }
   return doc(
     'End of support',
-    'Until when the vendor supports each version that runbook knows. Vendors move these dates: write a newer one under `support` in the playbook. `runbook status` tells what it means for your cluster.',
+    'The end-of-support date of each version that runbook knows. If the vendor moves a date, set the new one under `support` in the playbook. `runbook status` shows how the dates affect your cluster.',
     ...(['ucp', 'dtr', 'docker'] as const).map(product =>
       table(
         [names[product], 'support ends', 'source'],
@@ -132,7 +132,7 @@ function support(): string {
 function exitCodes(): string {
   return doc(
     'Exit codes',
-    'Never changed, only added to.',
+    'The exit codes of `runbook`. New codes may be added, but existing codes never change their meaning.',
     table(
       ['code', 'means'],
       Object.entries(exits).map(([name, code]) => [String(code), exitMeanings[name as keyof typeof exits]]),
@@ -143,7 +143,7 @@ function exitCodes(): string {
 function commands(): string {
   return doc(
     'Commands',
-    'The same as `runbook help COMMAND`. Every command takes `--help`, `--version`, `--no-input`, `--no-color`, `--debug`.',
+    'All commands and their options, as `runbook help COMMAND` prints them. Every command takes `--help`, `--version`, `--no-input`, `--no-color`, `--debug`.',
     ...listAllCommands().map(command),
   )
 }
@@ -183,7 +183,7 @@ function listSchemaKeys(title: 'Playbook' | 'Drill'): string {
   ) as Schema
   return doc(
     title,
-    `${schema.description ?? ''} Editors complete and check it with \`runbook schema ${kind}\`.`,
+    `${schema.description ?? ''} For completion and validation in your editor, use the JSON schema from \`runbook schema ${kind}\`.`,
     section('Top level', schema, schema),
     ...Object.entries(schema.$defs ?? {}).map(([name, one]) => section(name, one, schema)),
   )
@@ -223,7 +223,7 @@ function keys(schema: Schema, all: Schema, title?: string): readonly string[] {
       ...(one.examples?.[0] === undefined ? [] : [`Example: \`${formatInlineYaml(one.examples[0])}\``]),
     ].join(' '),
   ])
-  const written = table(['key (* must be there)', 'kind', 'meaning'], rows)
+  const written = table(['key (* required)', 'kind', 'meaning'], rows)
   return title === undefined ? [written] : [`### ${title}`, written]
 }
 
@@ -236,7 +236,7 @@ function kindOf(schema: Schema): string {
   if ([schema.type].flat()[0] === 'array')
     return `list of ${schema.items === undefined ? 'anything' : kindOf(schema.items)}`
   if (typeof schema.additionalProperties === 'object')
-    return `names with ${kindOf(schema.additionalProperties)}`
+    return `map of ${kindOf(schema.additionalProperties)}`
   if (schema.oneOf !== undefined) return schema.oneOf.map(kindOf).join(' or ')
   const types = typeof schema.type === 'string' ? [schema.type] : (schema.type ?? [])
   return types.length === 0 ? (schema.title ?? 'anything') : types.join(' or ')

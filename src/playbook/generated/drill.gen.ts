@@ -1,7 +1,7 @@
 // Made from schemas/drill.schema.json by `npm run generate`. Do not edit.
 
 /**
- * A drill for `runbook drill`: what is broken on purpose, who notices, what is done about it, and how much may be lost.
+ * A drill for `runbook drill`: the faults to inject, how they are detected, the recovery, and the acceptable downtime and data loss.
  */
 export interface DrillFile {
   /**
@@ -13,23 +13,23 @@ export interface DrillFile {
    */
   name: string
   /**
-   * Title for people.
+   * Human-readable title of the drill.
    */
   title?: string
   /**
-   * Who makes sure that the drill is done.
+   * The person or team responsible for running the drill.
    */
   owner?: string
   /**
-   * How often to do it. `runbook drill check` fails when it is overdue.
+   * How often the drill is due. `runbook drill check` fails when it is overdue.
    */
   cadence?: string
   /**
-   * Controls (of standards) for which the report supports evidence.
+   * Compliance controls for which the report serves as supporting evidence.
    */
   controls?: string[]
   /**
-   * The analysis that the scenario comes from (of business impact, risk or threats).
+   * The business impact, risk or threat analysis that the scenario comes from.
    */
   analysis?: string
   /**
@@ -37,11 +37,11 @@ export interface DrillFile {
    */
   suppliers?: string[]
   /**
-   * Gaps found in earlier drills, who closes them, and by when.
+   * Gaps found in earlier drills, each with an owner and a due date.
    */
   shortcomings?: {
     /**
-     * The gap.
+     * Description of the gap.
      */
     what: string
     /**
@@ -49,7 +49,7 @@ export interface DrillFile {
      */
     owner: string
     /**
-     * The date by which it is closed.
+     * The date by which the gap must be closed.
      */
     due: string
   }[]
@@ -58,111 +58,111 @@ export interface DrillFile {
    */
   cluster: string
   /**
-   * Mode, unless `--mode` says otherwise.
+   * The mode in which the drill runs, unless `--mode` overrides it.
    *
    * @default "rehearse"
    */
   mode?: 'tabletop' | 'readiness' | 'rehearse' | 'isolated' | 'live'
   /**
-   * Objectives: how long services may be away, and how much may be lost.
+   * Recovery objectives: the acceptable downtime and data loss.
    */
   objectives?: {
     /**
-     * Longest time from the fault until a service is back, as clients see it.
+     * Recovery time objectives: the longest time from the fault until a service works again for clients.
      */
     rto?: {
       /**
-       * Until images can be pulled again.
+       * Time until images can be pulled again.
        */
       pull?: string
       /**
-       * Until images can be pushed again.
+       * Time until images can be pushed again.
        */
       push?: string
       /**
-       * Until repositories can be created again.
+       * Time until repositories can be created again.
        */
       metadata?: string
       /**
-       * Until `canaries.url` answers again.
+       * Time until `canaries.url` responds again.
        */
       url?: string
       /**
-       * Until `client.read` of `canaries.service` passes again.
+       * Time until `client.read` of `canaries.service` passes again.
        */
       read?: string
       /**
-       * Until its `client.write` passes again.
+       * Time until `client.write` of `canaries.service` passes again.
        */
       write?: string
       /**
-       * Until every group has all its members again.
+       * Time until every group, such as the managers or the DTR replicas, has all its members again.
        */
       redundancy?: string
       /**
-       * With `spare`: to verify the backup and restore it.
+       * With `spare`: the time to verify and restore the backup.
        */
       restore?: string
     }
     /**
-     * How much recent work may be lost, as a time before the fault.
+     * Recovery point objectives: how much recent data may be lost, as a time before the fault.
      */
     rpo?: {
       /**
-       * For pushed images.
+       * Acceptable loss of pushed images.
        */
       images?: string
       /**
-       * For repositories.
+       * Acceptable loss of repositories.
        */
       metadata?: string
       /**
-       * For what `canaries.service` is written, or else for data that is restored from the drill's own backup.
+       * Acceptable loss of the test writes to `canaries.service`. Without test writes, it applies to data that is restored from the drill's own backup.
        */
       data?: string
       /**
-       * With `spare`: the age of the backup.
+       * With `spare`: the maximum age of the backup.
        */
       backup?: string
     }
     /**
-     * Longest time until somebody notices.
+     * Longest time until the fault is detected.
      */
     detect?: string
   }
   /**
-   * Who does what.
+   * The people in the drill, by role.
    */
   roles?: {
     /**
-     * Who decides.
+     * The person who makes the decisions.
      */
     lead?: string
     /**
-     * Who types the commands.
+     * The person who types the commands.
      */
     operator?: string
     /**
-     * Who watches and takes notes.
+     * The person who watches and takes notes.
      */
     observer?: string
     /**
-     * Who must not help: the drill practises doing without them.
+     * People who must not help, so that the team practises working without them.
      */
     excluded?: string[]
   }
   /**
-   * What keeps the drill from doing harm.
+   * Safety checks and limits that keep the drill from doing harm.
    */
   guards?: {
     /**
-     * What must be true before the first fault.
+     * Conditions that must be true before the first fault.
      *
      * @default ["quorums-full","canaries-good"]
      */
     require?: ('quorums-full' | 'canaries-good' | 'on-call-acked' | 'business-hours')[]
     /**
-     * Checked continuously. If one of these conditions lasts as long as its 'for', the faults are undone and the drill ends.
+     * Conditions that abort the drill, checked continuously. If one holds for the time in its `for`, the faults are undone and the drill ends.
      */
     abortWhen?: {
       /**
@@ -170,15 +170,15 @@ export interface DrillFile {
        */
       quorum?: string
       /**
-       * Fewer members of the group than this are up.
+       * Abort if fewer than this many members of `quorum` are up.
        */
       below?: number
       /**
-       * This service fails.
+       * Abort if this test client fails.
        */
       canary?: 'pull' | 'push' | 'metadata' | 'url' | 'read' | 'write'
       /**
-       * How long this must last.
+       * How long the condition must hold before the drill is aborted.
        *
        * @default "60s"
        */
@@ -192,11 +192,11 @@ export interface DrillFile {
     maxDuration?: string
   }
   /**
-   * Clients that use the registry under its public name, and an application, throughout the drill.
+   * Test clients that run throughout the drill. They use the registry under its public name, and can also use an application.
    */
   canaries?: {
     /**
-     * The host they run on, preferably one that the drill does not break. Default: a worker.
+     * The host that runs the test clients, preferably one that the drill does not break. Default: a worker.
      */
     from?: string
     /**
@@ -222,7 +222,7 @@ export interface DrillFile {
      */
     metadata?: string
     /**
-     * An application's URL, without a login. It works if it answers within 5 s, after redirects, with a status below 400.
+     * An application's URL that needs no login. A request succeeds if it gets a status below 400 within 5 s, after any redirects.
      */
     url?: string
     /**
@@ -232,11 +232,11 @@ export interface DrillFile {
      */
     urlEvery?: string
     /**
-     * One of the playbook's `services`. Its `client` runs on a member, with 5 s for each command.
+     * One of the playbook's `services` to test. Its `client` commands run on a member, and each times out after 5 s.
      */
     service?: string
     /**
-     * How often that client reads and writes.
+     * How often the client of `service` reads and writes.
      *
      * @default "1s"
      */
@@ -253,7 +253,7 @@ export interface DrillFile {
    */
   spare?: {
     /**
-     * The playbook of the spare hosts, or their inventory for the playbook of `cluster`, relative to this file. It needs `copy.disposable`.
+     * The playbook of the spare hosts, relative to this file. It can also be an inventory for the playbook under `cluster`. It must set `copy.disposable`.
      */
     playbook: string
     /**
@@ -261,7 +261,7 @@ export interface DrillFile {
      */
     checks?: {
       /**
-       * What it shows, for the report.
+       * Name of the check, for the report.
        */
       name: string
       /**
@@ -269,11 +269,11 @@ export interface DrillFile {
        */
       run: string
       /**
-       * The spare host that runs it. Default: the first manager, or member of the registry.
+       * The spare host that runs the check. Default: the first manager or registry member.
        */
       host?: string
       /**
-       * Its time limit.
+       * Time limit for the check.
        *
        * @default "5m"
        */
@@ -286,15 +286,15 @@ export interface DrillFile {
  */
 export interface Phase {
   /**
-   * Makes a backup, as `runbook backup create` does. A recovery that restores uses this one.
+   * Makes a backup, as `runbook backup create` does. A recovery that needs a backup uses this one.
    */
   backup?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -302,20 +302,20 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
   }
   /**
-   * Breaks something. The undo of each fault is first prepared on its host.
+   * Injects faults. The undo of each fault is first prepared on its host.
    */
   fault?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -323,7 +323,7 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
@@ -334,15 +334,15 @@ export interface Phase {
     faults: Fault[]
   }
   /**
-   * Waits until somebody notices.
+   * Waits until the fault is detected.
    */
   detect?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -350,11 +350,11 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
-     * monitor: the drill's own clients and quorum checks notice; human: a person says so.
+     * Who detects the fault. `monitor`: the drill's test clients and quorum checks. `human`: a person, who answers a prompt.
      *
      * @default "monitor"
      */
@@ -364,22 +364,22 @@ export interface Phase {
      */
     prompt?: string
     /**
-     * How long to wait for it.
+     * How long to wait for the fault to be detected.
      *
      * @default "30m"
      */
     timeout?: string
   }
   /**
-   * Asks for a decision.
+   * Prompts a person for a decision.
    */
   declare?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -387,7 +387,7 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
@@ -399,7 +399,7 @@ export interface Phase {
      */
     approve?: string[]
     /**
-     * Whether what follows cannot be undone.
+     * Whether the phases after this decision are irreversible.
      *
      * @default false
      */
@@ -410,11 +410,11 @@ export interface Phase {
    */
   recover?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -422,22 +422,22 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
-     * What to do: 'repair' (all stages of `runbook repair`), a recipe of `runbook recover`, 'apply' (bring the cluster back to the playbook), or 'undo' (only undo the faults, on these hosts or on all).
+     * The recovery to run: 'repair' (all stages of `runbook repair`), a recipe of `runbook recover`, 'apply' (bring the cluster back to the playbook), or 'undo' (only undo the faults, on these hosts or on all).
      */
     recipe?: string
     on?: Hosts
     /**
-     * Undo the faults first, so that what was broken comes back.
+     * Whether to undo the faults first, so that the broken components come back.
      *
      * @default false
      */
     undoFaults?: boolean
     /**
-     * In place of `recipe`: your own procedure, relative to this file. It may use only the hosts of `cluster`.
+     * Your own procedure to run instead of `recipe`, relative to this file. It may use only the hosts of `cluster`.
      */
     procedure?: string
     /**
@@ -455,15 +455,15 @@ export interface Phase {
     }
   }
   /**
-   * Puts everything back where it was.
+   * Returns the cluster to its state before the drill.
    */
   failback?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -471,22 +471,22 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
-     * What to do: 'repair' (all stages of `runbook repair`), a recipe of `runbook recover`, 'apply' (bring the cluster back to the playbook), or 'undo' (only undo the faults, on these hosts or on all).
+     * The recovery to run: 'repair' (all stages of `runbook repair`), a recipe of `runbook recover`, 'apply' (bring the cluster back to the playbook), or 'undo' (only undo the faults, on these hosts or on all).
      */
     recipe?: string
     on?: Hosts
     /**
-     * Undo the faults first, so that what was broken comes back.
+     * Whether to undo the faults first, so that the broken components come back.
      *
      * @default false
      */
     undoFaults?: boolean
     /**
-     * In place of `recipe`: your own procedure, relative to this file. It may use only the hosts of `cluster`.
+     * Your own procedure to run instead of `recipe`, relative to this file. It may use only the hosts of `cluster`.
      */
     procedure?: string
     /**
@@ -508,11 +508,11 @@ export interface Phase {
    */
   verify?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -520,7 +520,7 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
@@ -536,7 +536,7 @@ export interface Phase {
      */
     soak?: string
     /**
-     * full: every group has as many members up as before the drill; majority: more than half of its members are up.
+     * How many members of each group, such as the managers, must be up. `full`: as many as before the drill. `majority`: more than half.
      *
      * @default "full"
      */
@@ -547,11 +547,11 @@ export interface Phase {
    */
   manual?: {
     /**
-     * Name of the phase, for answers and steps. Default: its kind.
+     * Name of the phase, by which answers and steps refer to it. Default: the kind of phase.
      */
     id?: string
     /**
-     * Title for people.
+     * Human-readable title of the drill.
      */
     title?: string
     /**
@@ -559,7 +559,7 @@ export interface Phase {
      */
     checkpoint?: string
     /**
-     * Time that the written plan allows for it.
+     * Time that your written recovery plan allows for the phase.
      */
     planned?: string
     /**
@@ -567,11 +567,11 @@ export interface Phase {
      */
     prompt: string
     /**
-     * Who does it.
+     * The person who does the task.
      */
     assignee?: string
     /**
-     * Fields of the answer, by name. Each has its type, or the number or boolean without which the phase fails.
+     * Fields of the answer, by name. Each value is a type, or a required number or boolean. If the answer differs from a required value, the phase fails.
      */
     expect?: {
       [k: string]: 'integer' | 'number' | 'string' | 'boolean' | number | boolean
@@ -579,11 +579,11 @@ export interface Phase {
   }
 }
 /**
- * One thing that is broken on purpose, and later undone.
+ * One fault that is injected and later undone.
  */
 export interface Fault {
   /**
-   * What to break. `runbook explain drill.stopContainers` and so on say how, and how it is undone.
+   * The type of fault. `runbook explain drill.stopContainers` and similar topics describe how each is injected and undone.
    */
   do:
     | 'stop-containers'
@@ -604,19 +604,19 @@ export interface Fault {
   on: Hosts
   from?: Hosts
   /**
-   * After this time, a timer on the host undoes the fault, even if runbook is gone.
+   * Time after which a timer on the host undoes the fault, even if runbook is no longer running.
    *
    * @default "2h"
    */
   undoAfter?: string
   /**
-   * stop-containers: the beginning of the containers' names.
+   * stop-containers: the prefix of the container names.
    *
    * @default "dtr-"
    */
   match?: string
   /**
-   * stop-service: the unit of systemd to stop.
+   * stop-service: the systemd unit to stop.
    *
    * @default "docker-registry"
    */
@@ -654,7 +654,7 @@ export interface Fault {
    */
   run?: string
   /**
-   * command: a shell command that ends the fault. The host stores it first, and its timer runs it if runbook is gone. It also runs if `run` fails, so it must be safe when there is nothing to undo.
+   * command: a shell command that ends the fault. It is stored on the host first, so that a timer can run it if runbook is no longer running. It also runs if `run` fails, so it must be safe when there is nothing to undo.
    */
   undo?: string
 }
@@ -681,7 +681,7 @@ export interface Hosts {
    */
   site?: string
   /**
-   * Only this many of them, the last in the playbook's order.
+   * Selects only the last N of the matching hosts, in playbook order.
    */
   last?: number
 }

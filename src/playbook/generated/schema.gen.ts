@@ -3,7 +3,7 @@
 import type { Json } from '../../plan/step.ts'
 
 /**
- * A cluster as it should be: its hosts, engine, UCP, registry, storage and load balancer.
+ * The desired state of a cluster: its hosts, engine, UCP, registry, storage and load balancer.
  */
 export type Playbook = (
   | {
@@ -35,7 +35,7 @@ export type Playbook = (
       }
     | {
         /**
-         * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
+         * Offline bundle: a folder, relative to the playbook, with the UCP and DTR images and the engine packages. Create it with `runbook bundle` on a machine with internet access. Hosts then get everything from this machine and pull nothing. With `bundleStore`, the folder needs only `bundle.json`: `runbook bundle` uploads the files to that bucket, and `apply` downloads the missing ones.
          */
         bundle: string
       }
@@ -66,21 +66,21 @@ export type Playbook = (
     stacks?: Stacks
     services?: CustomServices
     /**
-     * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
+     * Offline bundle: a folder, relative to the playbook, with the UCP and DTR images and the engine packages. Create it with `runbook bundle` on a machine with internet access. Hosts then get everything from this machine and pull nothing. With `bundleStore`, the folder needs only `bundle.json`: `runbook bundle` uploads the files to that bucket, and `apply` downloads the missing ones.
      */
     bundle?: string
     bundleStore?: Bucket
     backup?: BackupSection
     /**
-     * `status` is at risk when a disk of an engine, a volume, the registry's storage or the backups has less room. Default: 2048, or a tenth of the disk if that is less.
+     * Minimum free disk space in MB, below which `status` reports "at risk". It applies to the disks of engines, volumes, the registry's storage and the backups. Default: 2048, or a tenth of the disk if that is less.
      */
     minFreeDiskMb?: number
     /**
-     * Where to announce how an `apply`, `repair`, backup, restore or drill has ended. Dry runs, rehearsals and sandboxes send nothing.
+     * Where to send a notice when an `apply`, `repair`, backup, restore or drill ends. Dry runs, rehearsals and sandboxes send nothing.
      */
     notify?: {
       /**
-       * Send each notice as a mail.
+       * Sends each notice by email.
        */
       mail?: {
         /**
@@ -105,7 +105,7 @@ export type Playbook = (
        */
       webhook?: string
       /**
-       * A program on the controller, with its arguments, that gets each notice on standard input. `RUNBOOK_NOTICE_COMMANDS` must list the program.
+       * A program and its arguments, run on the machine that runs runbook. It gets each notice on standard input. `RUNBOOK_NOTICE_COMMANDS` must list the program.
        *
        * @minItems 1
        *
@@ -113,76 +113,76 @@ export type Playbook = (
        */
       command?: string[]
       /**
-       * Which endings are announced. `waits` is a run that has stopped at a question.
+       * The outcomes for which a notice is sent. `waits` means that a run has stopped at a prompt.
        *
        * @minItems 1
        *
-       * Items: One ending.
+       * Items: One outcome.
        *
        * @default ["done","failed","waits"]
        */
       on?: ('done' | 'failed' | 'waits')[]
     }
     /**
-     * The values that the operator gives, by name. Steps read them as `vars.NAME`. A terminal asks for those that have no value; a script gives them with `--set`.
+     * Values that the operator supplies, by name. Steps read them as `vars.NAME`. In a terminal, runbook prompts for missing values. In a script, pass them with `--set`.
      */
     inputs?: {
       [k: string]: InputSpec
     }
     /**
-     * Whether the steps are a task that is carried out on request, rather than a lasting state. Questions are then asked in every run, a service can be restarted or reloaded without `onChange` and keeps its boot setting, commands need no goal, and no step is reported as drift.
+     * Whether the steps are a task that runs on request, rather than a desired state. In a procedure, prompts appear in every run, commands need no `goal`, and no step is reported as drift. A service can be restarted or reloaded without `onChange`, and keeps its boot setting.
      *
      * @default false
      */
     procedure?: boolean
     /**
-     * Files with values (YAML or JSON), relative to the playbook. `vars` wins over them. A later file wins over an earlier one. The encrypted values of a SOPS file become secrets.
+     * Files with variables (YAML or JSON), relative to the playbook. A later file overrides an earlier one, and `vars` overrides them all. The encrypted values of a SOPS file become secrets.
      */
     varsFiles?: (
       | string
       | string[]
       | {
           /**
-           * A file, whose text without the last line end is the value.
+           * A text file. Its content, without the final line break, is the variable's value.
            */
           [k: string]: string
         }
     )[]
     vars?: Values
     /**
-     * Commands that only read, by the name of their result: asked on each host when a plan is made, and used as `facts.NAME` in conditions, `${{ … }}` and templates. If another result is found before an apply, the plan is refused.
+     * Read-only commands whose results are available as `facts.NAME` in conditions, `${{ … }}` and templates. They run on each host during planning. If a result has changed before the plan is applied, the plan is refused.
      */
     facts?: {
       [k: string]: FactSpec
     }
     /**
-     * Custom steps, for what runbook does not cover. Each host runs the steps at the same point in this order; docs/step-order.md says when hosts wait for each other.
+     * Custom steps, for tasks that runbook has no built-in steps for. Each host runs steps with the same `before` and `after` in this order. docs/step-order.md explains when hosts wait for each other.
      */
     steps?: CustomStep[]
     absent?: Absent
     /**
-     * Findings that are known and accepted here, each with a reason.
+     * Findings (errors and warnings) that you accept for this cluster, each with a reason.
      */
     accept?: Acceptance[]
     support?: SupportDates
     /**
-     * For an environment that gets another's backup, by `restore --from` or a drill on spare hosts. It is never inherited, and a playbook that has it inherits no `steps`.
+     * Declares this environment a copy, which receives another environment's backup through `restore --from` or a drill on spare hosts. This key is never inherited. A playbook that has it inherits no `steps`.
      */
     copy?: {
       /**
-       * A drill may fill and wipe these hosts and their storage.
+       * Whether a drill may overwrite and wipe these hosts and their storage.
        *
        * @default false
        */
       disposable?: boolean
       /**
-       * Names, addresses and ranges that the copy's containers may reach, besides its own hosts and storage. None may be the original's.
+       * Names, addresses and ranges that the copy's containers may reach, besides its own hosts and storage. None may belong to the original environment.
        *
        * Items: A name, an address or a range.
        */
       mayReach?: string[]
       /**
-       * Names and addresses of the original that the copy's hosts may reach, for images or a restic repository. Containers on Docker's networks still cannot.
+       * Names and addresses of the original environment that the copy's hosts may reach, for images or a restic repository. Containers on Docker's networks still cannot.
        *
        * Items: A name or an address.
        */
@@ -190,7 +190,7 @@ export type Playbook = (
     }
   }
 /**
- * Makes it a mirror: it gives the images of another registry and keeps them for a week. Nobody can push to it, and each member keeps its own copies, so `storage` is `local`.
+ * Makes the registry a pull-through cache (mirror) of another registry. Images are cached for a week, and nobody can push. Each member has its own cache, so `storage` is `local`.
  */
 export type MirroredRegistry = (
   | {
@@ -198,7 +198,7 @@ export type MirroredRegistry = (
     }
   | {
       /**
-       * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
+       * Password or access token at the upstream registry. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
        */
       password: string
     }
@@ -209,30 +209,30 @@ export type MirroredRegistry = (
       }
     | {
         /**
-         * User there. All that this user may pull can be pulled from the mirror.
+         * User name at the upstream registry. Everything that this user may pull can be pulled from the mirror.
          */
         username: string
       }
   ) & {
     /**
-     * The other registry. Engines use mirrors only for Docker Hub.
+     * URL of the upstream registry. Engines use mirrors only for Docker Hub.
      */
     url: string
     /**
-     * User there. All that this user may pull can be pulled from the mirror.
+     * User name at the upstream registry. Everything that this user may pull can be pulled from the mirror.
      */
     username?: string
     /**
-     * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
+     * Password or access token at the upstream registry. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
      */
     password?: string
     /**
-     * An image of the other registry, `repository[:tag]`. Its manifest is fetched through each member after a restart. Default: `library/hello-world` for Docker Hub, else none.
+     * An upstream image, `repository[:tag]`, for testing the mirror. Its manifest is fetched through each member after a restart. Default: `library/hello-world` for Docker Hub, else none.
      */
     testImage?: string
   }
 /**
- * Where the registry keeps images, DTR or the open one. Several replicas need shared storage.
+ * Where DTR or the open-source registry stores images. Several replicas need shared storage.
  */
 export type StorageSection =
   | LocalStorage
@@ -273,12 +273,12 @@ export type StorageSection =
       kind: 'swift'
     })
 /**
- * How clients reach UCP and DTR.
+ * The load balancer through which clients reach UCP and DTR.
  */
 export type LoadBalancerSection =
   | (ManagedBalancer & {
       /**
-       * Which program. HAProxy checks each member's health; open-source NGINX only notices refused connections.
+       * The load balancer software. HAProxy checks each member's health; open-source NGINX only notices refused connections.
        */
       kind: 'haproxy' | 'nginx'
     })
@@ -289,50 +289,50 @@ export type LoadBalancerSection =
       kind: 'external'
     })
 /**
- * One address for all balancers. One of them has it; another takes it over when that one or its host fails (keepalived, VRRP). The names that clients use lead to it.
+ * A virtual IP address shared by the load balancers (keepalived, VRRP). One load balancer holds it, and another takes over if that one or its host fails. The names that clients use must resolve to it.
  */
 export type VirtualAddress =
   | {
       /**
-       * A free address of the balancers' network, IPv4 or IPv6. With the length of the network's prefix the holder gets the network with it.
+       * An unused IPv4 or IPv6 address in the load balancers' network. With a prefix length, such as `/24`, the host that holds the address also gets a route to that network.
        */
       ip: string
       /**
-       * Network interface of the balancers that gets the address. Without it, the one whose network has the address.
+       * Network interface on the load balancers that gets the address. Default: the interface whose network contains the address.
        */
       interface?: string
       /**
-       * Number of the virtual router in VRRP. No other one of that network may have it. Without it, it is made from the address.
+       * VRRP virtual router id, which must be unique in the network. Default: derived from the address.
        */
       routerId?: number
     }
   | string
 /**
- * How many complete backups to keep: the newest, or one for each of some days, weeks and months. Those are in UTC, and count only if they have a good backup. `backup create` removes the others after making a new one. Default: all. Only backups of the same swarm are removed, so clusters can share a store; delete those of a reset or lost cluster yourself.
+ * Backup retention: a number of complete backups, or numbers of daily, weekly and monthly backups. Days, weeks and months are in UTC, and count only if they have a good backup. `backup create` removes the other backups after making a new one. Default: keep all. Only backups of the same swarm are removed, so clusters can share a store. Delete the backups of a reset or lost cluster yourself.
  */
 export type BackupKeep =
   | number
   | {
       /**
-       * Number of days of which the newest backup is kept.
+       * Number of daily backups to keep. The newest backup of each day is kept.
        */
       daily?: number
       /**
-       * Number of weeks, from Monday to Sunday, of which the newest backup is kept.
+       * Number of weekly backups to keep. The newest backup of each week (Monday to Sunday) is kept.
        */
       weekly?: number
       /**
-       * Number of months of which the newest backup is kept.
+       * Number of monthly backups to keep. The newest backup of each month is kept.
        */
       monthly?: number
     }
 /**
- * On a step with `steps`: takes a host out of a balancer before something is done to it, and puts it back after the last of the steps. A host to which nothing is to be done stays in; one that fails stays out. `true`: the playbook's own `loadBalancer`. Else either `haproxy`, or `out` and `back`. Default: false.
+ * On a step with `steps`: takes each host out of a load balancer before changing it, and puts it back after the last step. A host that needs no change stays in, and a host that fails stays out. `true` uses the playbook's `loadBalancer`. For another load balancer, give either `haproxy`, or `out` and `back`. Default: false.
  */
 export type Drain =
   | {
       /**
-       * Hosts or roles that the balancer runs on.
+       * Hosts or roles that the load balancer runs on.
        *
        * @minItems 1
        *
@@ -340,7 +340,7 @@ export type Drain =
        */
       on: string[]
       /**
-       * Backend of HAProxy that has the hosts as servers, by name or address. It needs a `stats socket` with `level admin`, as the packages of Debian and Ubuntu have it, and `socat`.
+       * The HAProxy backend that lists the hosts as servers, by name or address. Needs `socat` and a `stats socket` with `level admin`, which the Debian and Ubuntu packages configure.
        */
       haproxy?: string
       out?: CommandLineSpec
@@ -348,7 +348,7 @@ export type Drain =
     }
   | boolean
 /**
- * Your own command. Give it `goal`, `creates` or `unless`. Without one, nothing can tell whether it is needed: it is then not idempotent, and runs every time. Short form: the text of `shell` alone.
+ * Your own command. Give it `goal`, `creates` or `unless`. Without one of these, the command is not idempotent, and runs every time. Short form: just the value of `shell`.
  */
 export type CommandAction =
   | {
@@ -380,7 +380,7 @@ export type CommandAction =
        */
       stdin?: string
       /**
-       * User who runs it, `goal`, `unless` and `undo`. This needs root or sudo. Default: root, or who is logged in. May contain `${{ … }}`.
+       * User who runs the command, `goal`, `unless` and `undo`. This needs root or sudo. Default: root, or the login user. May contain `${{ … }}`.
        */
       user?: string
       /**
@@ -416,7 +416,7 @@ export type CommandAction =
     }
   | string
 /**
- * A file or a folder, or nothing at that path.
+ * Creates or removes a file, folder or symbolic link.
  */
 export type FileAction =
   | {
@@ -425,13 +425,13 @@ export type FileAction =
        */
       path: string
       /**
-       * What should be there. `link`: a symbolic link to `target`. `absent`: nothing; a folder is removed with everything in it.
+       * The desired state of the path. `link`: a symbolic link to `target`. `absent`: nothing; a folder is removed with everything in it.
        *
        * @default "file"
        */
       state?: 'file' | 'directory' | 'link' | 'absent'
       /**
-       * Where a link leads, absolute or relative to the folder it lies in. It need not exist. May contain `${{ … }}`.
+       * Target of the link, absolute or relative to the link's folder. It need not exist. May contain `${{ … }}`.
        */
       target?: string
       /**
@@ -439,21 +439,21 @@ export type FileAction =
        */
       content?: string
       /**
-       * File or folder to copy, relative to the playbook. Each file of a folder is a step of its own; what may run there may run on the host, and links stay links. The name of a file may contain `${{ … }}`, as in `keys/${{ host.name }}.crt`. Large or binary files are streamed to a temporary name beside the target, checked by sha256 and renamed.
+       * File or folder to copy, relative to the playbook. Each file of a folder is a separate step. Executable files stay executable, and links stay links. The name of a file may contain `${{ … }}`, as in `keys/${{ host.name }}.crt`. Large or binary files are streamed to a temporary name beside the target, checked by sha256 and renamed.
        */
       source?: string
       /**
-       * With a folder as `source`: also remove what else is in the folder at `path`. The plan names it.
+       * With a folder as `source`: also remove files under `path` that are not in `source`. The plan lists them.
        *
        * @default false
        */
       prune?: boolean
       /**
-       * With an archive (tar or zip) as `source`: the file or folder of it to put at `path`; `.` is all of it. May contain `${{ … }}`.
+       * With an archive (tar or zip) as `source`: the file or folder to extract to `path`. `.` is the whole archive. May contain `${{ … }}`.
        */
       extract?: string
       /**
-       * Permissions in octal, quoted. Default: an existing path keeps its mode, a new file gets 0644, and a new folder 0755. A file with a secret gets 0600 if it is new, and is left to its owner if it was open to all users.
+       * Permissions in octal, quoted. Default: an existing path keeps its mode, a new file gets 0644, and a new folder 0755. A new file with a secret gets 0600. An existing file with a secret is restricted to its owner if it was open to all users.
        */
       mode?: string
       /**
@@ -468,24 +468,24 @@ export type FileAction =
     }
   | string
 /**
- * A line in a file that other lines belong to. It is there once; several lines are kept together between two comments.
+ * Ensures that a file contains a line exactly once, and leaves the rest of the file alone. Several lines are kept together between two comments.
  */
 export type LineAction =
   | {
       /**
-       * Absolute path on the host. Of a link, its target is edited. May contain `${{ … }}`.
+       * Absolute path on the host. If it is a link, its target is edited. May contain `${{ … }}`.
        */
       path: string
       /**
-       * The line as it should be, or several lines. Several are kept between the comments `# BEGIN` and `# END` with the id of the step. Not needed for `state: absent` with `match`. A single line may contain secrets. May contain `${{ … }}`.
+       * The desired line or lines. Several lines are kept between the comments `# BEGIN` and `# END` with the id of the step. Not needed for `state: absent` with `match`. A single line may contain secrets. May contain `${{ … }}`.
        */
       line?: string
       /**
-       * Pattern (RE2) of lines that this one replaces: it takes the place of the first, and the others go. May contain `${{ … }}`.
+       * Pattern (RE2) of the lines to replace. The first match is replaced, and the others are removed. May contain `${{ … }}`.
        */
       match?: string
       /**
-       * Only this `[section]` of the file counts. It is added at the end if it is missing. May contain `${{ … }}`.
+       * The `[section]` of the file to edit. It is added at the end if it is missing. May contain `${{ … }}`.
        */
       section?: string
       /**
@@ -493,7 +493,7 @@ export type LineAction =
        */
       insertAfter?: string
       /**
-       * Whether the line should be there. `absent` also removes what `match` finds.
+       * Whether the line should be there. `absent` also removes the lines that `match` finds.
        *
        * @default "present"
        */
@@ -505,7 +505,7 @@ export type LineAction =
        */
       create?: boolean
       /**
-       * Which match the line replaces. `all`: the line is there once, and other matches go. `first`, `last`: other matches stay. `first` also selects the first match of `insertAfter` or `insertBefore`.
+       * Which match the line replaces. `all`: the line appears once, and other matches are removed. `first`, `last`: other matches stay. `first` also selects the first match of `insertAfter` or `insertBefore`.
        *
        * @default "all"
        */
@@ -541,7 +541,7 @@ export type LineAction =
 export type BlockAction =
   | {
       /**
-       * Absolute path on the host. Of a link, its target is edited. May contain `${{ … }}`.
+       * Absolute path on the host. If it is a link, its target is edited. May contain `${{ … }}`.
        */
       path: string
       /**
@@ -565,7 +565,7 @@ export type BlockAction =
        */
       markerEnd?: string
       /**
-       * Only this `[section]` of the file counts. It is added at the end if it is missing. May contain `${{ … }}`.
+       * The `[section]` of the file to edit. It is added at the end if it is missing. May contain `${{ … }}`.
        */
       section?: string
       /**
@@ -615,7 +615,7 @@ export type BlockAction =
 export type ReplaceAction =
   | {
       /**
-       * Absolute path on the host. Of a link, its target is edited. May contain `${{ … }}`.
+       * Absolute path on the host. If it is a link, its target is edited. May contain `${{ … }}`.
        */
       path: string
       /**
@@ -728,12 +728,12 @@ export type FirewallAction =
     }
   | string
 /**
- * A file from the web, fetched by the host itself, or a file or folder of an archive there.
+ * Downloads a file from a URL on the host itself, and can extract a file or folder if it is an archive.
  */
 export type DownloadAction =
   | {
       /**
-       * Address, `https://` or `http://`. May contain `${{ … }}`.
+       * The URL, `https://` or `http://`. May contain `${{ … }}`.
        */
       url: string
       /**
@@ -741,11 +741,11 @@ export type DownloadAction =
        */
       path: string
       /**
-       * Digest of what is fetched. Without it the step only checks that the path exists. May contain `${{ … }}`.
+       * SHA-256 checksum of the download. Without it, the step only checks that the path exists. May contain `${{ … }}`.
        */
       sha256?: string
       /**
-       * File or folder of the archive (tar or zip) to put at `path`; `.` is all of it. Needs `sha256`. May contain `${{ … }}`.
+       * File or folder of the archive (tar or zip) to put at `path`; `.` is the whole archive. Needs `sha256`. May contain `${{ … }}`.
        */
       extract?: string
       /**
@@ -763,7 +763,7 @@ export type DownloadAction =
     }
   | string
 /**
- * A file of any size from another host, streamed through the controller.
+ * Copies a file of any size from another host, through the machine that runs runbook.
  */
 export type CopyAction =
   | {
@@ -794,7 +794,7 @@ export type CopyAction =
     }
   | string
 /**
- * A host's file of any size, saved on the controller as `.runbook/downloads/HOST/SOURCE`.
+ * Downloads a file of any size from a host to `.runbook/downloads/HOST/SOURCE` on the machine that runs runbook.
  */
 export type FetchAction =
   | {
@@ -805,7 +805,7 @@ export type FetchAction =
     }
   | string
 /**
- * What the machine is called, and what it knows from its start on. Only what is named is set, now and at boot.
+ * System settings: host name, time zone, locale and kernel modules. Only the listed settings are changed, both now and at boot.
  */
 export type SystemAction =
   | {
@@ -841,7 +841,7 @@ export type CronAction =
        */
       name: string
       /**
-       * Whether it should be there.
+       * Whether the cron job should exist.
        *
        * @default "present"
        */
@@ -855,7 +855,7 @@ export type CronAction =
        */
       command?: string
       /**
-       * User who runs it. May contain `${{ … }}`.
+       * User who runs the command. May contain `${{ … }}`.
        *
        * @default "root"
        */
@@ -895,7 +895,7 @@ export type GitAction =
 export type PackageAction =
   | {
       /**
-       * Packages, `name` or `name=version`. May contain `${{ … }}`. A single one needs no list.
+       * Packages, `name` or `name=version`. May contain `${{ … }}`. A single value can be written without a list.
        *
        * @minItems 1
        *
@@ -903,13 +903,13 @@ export type PackageAction =
        */
       names?: string[]
       /**
-       * Whether they should be installed. `latest`: in the newest version that the package sources have.
+       * Whether the packages should be installed. `latest`: the newest version that the package sources have.
        *
        * @default "present"
        */
       state?: 'present' | 'latest' | 'absent'
       /**
-       * With apt: also install the packages that these recommend, unless apt on the host is set not to.
+       * With apt: also install the packages that these recommend, unless the host's apt configuration disables that.
        *
        * @default false
        */
@@ -923,13 +923,13 @@ export type PackageAction =
        */
       replaces?: string[]
       /**
-       * Upgrade all packages that have a newer version, or only those with a security fix. The plan names each with both versions. None is removed, and the Docker Engine is left alone.
+       * Upgrade all packages that have a newer version, or only those with a security fix. The plan lists each package with its old and new version. No package is removed, and the Docker Engine is left alone.
        */
       upgrade?: 'all' | 'security'
     }
   | string
 /**
- * A systemd unit. Short form: its `name` alone.
+ * A systemd unit. Short form: just the value of `name`.
  */
 export type ServiceAction =
   | {
@@ -938,13 +938,13 @@ export type ServiceAction =
        */
       name: string
       /**
-       * Whether it should run. `restarted` and `reloaded` go with `onChange`: it runs, and is restarted or reloaded whenever one of those steps has changed something. A procedure needs no `onChange`. `completed` runs a unit of the type `oneshot`, and waits for its end.
+       * The desired state of the unit. `restarted` and `reloaded` need `onChange`, except in a procedure: the unit is kept running, and is restarted or reloaded when one of those steps changes something. `completed` runs a `oneshot` unit and waits until it has finished.
        *
        * @default "running"
        */
       state?: 'running' | 'stopped' | 'restarted' | 'reloaded' | 'completed'
       /**
-       * Whether it starts at boot. Default: true, unless it is `stopped`. The setting is left alone in a procedure, for `completed`, and by a stop after which the playbook starts the unit again.
+       * Whether the unit starts at boot. Default: true, unless it is `stopped`. By default, the setting is left alone in a procedure, for `completed`, and if the playbook stops the unit and later starts it again.
        */
       enabled?: boolean
       /**
@@ -954,7 +954,7 @@ export type ServiceAction =
     }
   | string
 /**
- * A user account on the hosts. Short form: its `name` alone.
+ * A user account on the hosts. Short form: just the value of `name`.
  */
 export type UserAction =
   | {
@@ -973,11 +973,11 @@ export type UserAction =
        */
       uid?: number | string
       /**
-       * Its own group, which must exist. Default: chosen by the system, usually one of the same name. May contain `${{ … }}`.
+       * Primary group, which must exist. Default: chosen by the system, usually one of the same name. May contain `${{ … }}`.
        */
       group?: string
       /**
-       * Additional groups. runbook removes one that it has added once the playbook drops it; the user stays in any others. May contain `${{ … }}`.
+       * Additional groups. If runbook added the user to a group that you later remove from this list, it takes the user out again. Other memberships are kept. May contain `${{ … }}`.
        *
        * Items: Name of a group, which must exist. May contain `${{ … }}`.
        */
@@ -995,7 +995,7 @@ export type UserAction =
        */
       comment?: string
       /**
-       * Public SSH keys that may log in as this user, each a line as in `authorized_keys`. runbook removes a key that it has added once the playbook drops it; other keys stay. May contain `${{ … }}`.
+       * Public SSH keys that may log in as this user, each a line as in `authorized_keys`. If runbook added a key that you later remove from this list, it deletes the key. Other keys are kept. May contain `${{ … }}`.
        *
        * Items: One public key, with options in front of it if needed. May contain `${{ … }}`.
        */
@@ -1013,7 +1013,7 @@ export type UserAction =
     }
   | string
 /**
- * A group on the hosts. Its members are named by `user`. Short form: its `name` alone.
+ * A group on the hosts. To add members, use the `user` action. Short form: just the value of `name`.
  */
 export type GroupAction =
   | {
@@ -1049,7 +1049,7 @@ export type MountAction =
        */
       path: string
       /**
-       * `absent`: not mounted, and not in /etc/fstab.
+       * Whether the file system should be mounted. `absent` unmounts it and removes it from /etc/fstab.
        *
        * @default "mounted"
        */
@@ -1063,7 +1063,7 @@ export type MountAction =
        */
       type?: string
       /**
-       * Mount options for /etc/fstab. What is mounted already is remounted with them; those that cannot change that way, such as the version of NFS, apply from the next start on. May contain `${{ … }}`.
+       * Mount options for /etc/fstab. A mounted file system is remounted with them. Options that a remount cannot change, such as the NFS version, apply after the next boot. May contain `${{ … }}`.
        *
        * @default "defaults"
        */
@@ -1086,7 +1086,7 @@ export type SysctlAction =
     }
   | string
 /**
- * Reboots the host if the system asks for it, or with `onChange` if one of those steps has changed something. Waits until it is up again.
+ * Reboots the host if the system requires a reboot, and waits until it is up again. With `onChange`, it reboots if one of those steps has changed something.
  */
 export type RebootAction =
   | {
@@ -1099,22 +1099,22 @@ export type RebootAction =
     }
   | string
 /**
- * Sends an HTTP request in every run, and checks the status of its answer. `register` keeps the body of the answer. No redirect is followed.
+ * Sends an HTTP request in every run, and checks the response status. `register` saves the response body. Redirects are not followed.
  */
 export type HttpAction =
   | {
       /**
-       * The URL. May contain secrets and `${{ … }}`. From the controller, no output of a host may be part of the server's name or port.
+       * The URL. May contain secrets and `${{ … }}`. With `from: controller`, the server's name and port must not come from a host's output.
        */
       url: string
       /**
-       * The method.
+       * The HTTP method.
        *
        * @default "GET"
        */
       method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
       /**
-       * Who sends it: the host, with curl, or the controller, so that no host gets its secrets.
+       * Where the request is sent from: the host (with curl) or the controller, which is the machine that runs runbook. With the controller, no host sees the request's secrets.
        *
        * @default "host"
        */
@@ -1131,7 +1131,7 @@ export type HttpAction =
           }
         | string
       /**
-       * A body that is sent as JSON. Its texts may contain secrets and `${{ … }}`. A text that is a single expression keeps the type of its result.
+       * A body that is sent as JSON. Its strings may contain secrets and `${{ … }}`. A string that is a single expression keeps the type of its result.
        */
       json?: NonNullable<Json>
       /**
@@ -1147,7 +1147,7 @@ export type HttpAction =
        */
       password?: string
       /**
-       * The status that means success, or a list of them. Default: each from 200 to 299.
+       * The status that means success, or a list of them. Default: any from 200 to 299.
        *
        * @minItems 1
        */
@@ -1157,13 +1157,13 @@ export type HttpAction =
        */
       repeatable?: boolean
       /**
-       * Whether a host accepts any certificate. The controller never does.
+       * Whether to accept any certificate when a host sends the request. The controller always verifies certificates.
        *
        * @default false
        */
       insecure?: boolean
       /**
-       * Time limit for the request and its answer.
+       * Time limit for the request and its response.
        *
        * @default 30
        */
@@ -1194,7 +1194,7 @@ export type WaitForAction =
     }
   | string
 /**
- * Stops the run unless a condition holds. Short form: its `that` alone.
+ * Stops the run unless a condition holds. Short form: just the value of `that`.
  */
 export type AssertAction =
   | {
@@ -1203,13 +1203,13 @@ export type AssertAction =
        */
       that: string
       /**
-       * What to say if it does not hold. Default: the condition. May contain `${{ … }}`.
+       * The error message if the condition is false. Default: the condition. May contain `${{ … }}`.
        */
       message?: string
     }
   | string
 /**
- * Prints a text during the run. Short form: its `message` alone.
+ * Prints a text during the run. Short form: just the value of `message`.
  */
 export type ShowAction =
   | {
@@ -1220,7 +1220,7 @@ export type ShowAction =
     }
   | string
 /**
- * Work that a person does, in every run. The run records who did it, and the evidence. Short form: its `prompt` alone.
+ * A task that a person carries out in every run. The run records who did it, and the evidence. Short form: just the value of `prompt`.
  */
 export type ManualAction =
   | {
@@ -1240,7 +1240,7 @@ export type ManualAction =
     }
   | string
 /**
- * Asks a person, or waits for some `seconds`, before anything continues, whenever a later step has something to change. Short form: its `message` alone.
+ * Pauses the run until a person confirms, or for a number of `seconds`. It pauses only if a later step has something to change. Short form: just the value of `message`.
  */
 export type PauseAction =
   | {
@@ -1259,7 +1259,7 @@ export type PauseAction =
        */
       always?: boolean
       /**
-       * Whether to ask only once. A `yes` is then stored on the first host, and counts until the message changes. A procedure, and a step with `always`, ask in every run all the same.
+       * Whether to ask only once. A `yes` is then stored on the first host, and is valid until the message changes. A procedure or a step with `always` still prompts in every run.
        */
       remember?: boolean
     }
@@ -1285,7 +1285,7 @@ export interface EngineInstall {
    */
   manager: 'apt' | 'dnf' | 'yum' | 'zypper'
   /**
-   * Packages, as the package manager spells them. A package of the engine or its client that has no version gets the newest one that `docker.version` covers.
+   * Packages to install, in the package manager's syntax. An engine or client package without a version gets the newest version that matches `docker.version`.
    *
    * @minItems 1
    *
@@ -1302,26 +1302,26 @@ export interface EngineInstall {
   key?: string
 }
 /**
- * How engines get to `version`.
+ * How engines are upgraded to `version`.
  */
 export interface EngineUpgrade {
   /**
-   * Engines on the way, for upgrades over so many releases that no single engine fits every UCP. One is only installed where it is needed.
+   * Intermediate engine versions, for upgrades in which no single engine supports every UCP version on the path. Each is installed only if it is needed.
    *
    * @minItems 1
    */
   through?: EngineStop[]
 }
 /**
- * An engine that is only passed.
+ * An intermediate engine version, installed only during an upgrade.
  */
 export interface EngineStop {
   /**
-   * Its version, older than `docker.version`.
+   * The engine version, which must be older than `docker.version`.
    */
   version: string
   /**
-   * Packages with their versions, as the package manager spells them.
+   * Packages with their versions, in the package manager's syntax.
    *
    * @minItems 1
    *
@@ -1330,7 +1330,7 @@ export interface EngineStop {
   packages: string[]
 }
 /**
- * Defaults for all SSH connections; a host can override them. What neither sets comes from OpenSSH's configuration on this machine for the host's address (`ssh -G ADDRESS`), then from the defaults here.
+ * Defaults for all SSH connections, which a host can override. A setting that is in neither place comes from this machine's OpenSSH configuration (`ssh -G ADDRESS`), or else from runbook's default.
  */
 export interface SshDefaults {
   /**
@@ -1358,11 +1358,11 @@ export interface SshDefaults {
    */
   knownHosts?: string[]
   /**
-   * `strict`: a host whose key is not in `knownHosts` is refused. `accept-new`: its key is accepted on first contact and written to the first file; a changed key is still refused. Default: from OpenSSH's configuration (StrictHostKeyChecking; `no` means `accept-new` here), else `strict`.
+   * How unknown host keys are handled. `strict`: a host whose key is not in `knownHosts` is refused. `accept-new`: its key is accepted on first contact and written to the first file; a changed key is still refused. Default: from OpenSSH's configuration (StrictHostKeyChecking; `no` means `accept-new` here), else `strict`.
    */
   hostKeys?: 'strict' | 'accept-new'
   /**
-   * Which SSH client to use. `ssh2`: runbook's own. `openssh`: the `ssh` of this machine, with one master connection per host, for what only it can do: FIDO keys, user and host certificates, GSSAPI, PKCS#11.
+   * Which SSH client to use. `ssh2`: runbook's own. `openssh`: the `ssh` of this machine, with one master connection per host, for features that only OpenSSH has: FIDO keys, user and host certificates, GSSAPI, PKCS#11.
    *
    * @default "ssh2"
    */
@@ -1372,13 +1372,13 @@ export interface SshDefaults {
    */
   passphrase?: string
   /**
-   * Time limit for opening a connection. Unless this is set, `status` counts a host as unreachable if it accepts no TCP connection within 2.5 s; not so behind a jump host, or with `transport: openssh`.
+   * Time limit for opening a connection. Unless this is set, `status` counts a host as unreachable if it accepts no TCP connection within 2.5 s. That shorter limit does not apply behind a jump host, or with `transport: openssh`.
    *
    * @default 15
    */
   connectTimeoutSeconds?: number
   /**
-   * How commands get root privileges. `none`: the user already has what is needed (root, or a member of the docker group where that is enough). `nopasswd`: sudo without a password. `password`: sudo with `sudoPassword`.
+   * How commands get root privileges. `none`: the user already has enough privileges (root, or a member of the docker group if that is sufficient). `nopasswd`: sudo without a password. `password`: sudo with `sudoPassword`.
    *
    * @default "none"
    */
@@ -1393,13 +1393,13 @@ export interface SshDefaults {
   password?: string
 }
 /**
- * All machines by name. The name is the machine's host name, as `docker node ls` shows it. Required, unless `hostsFrom` or an inventory has them. An entry without `address` adds its keys to a host of `hostsFrom`.
+ * All machines by name. The name is the machine's host name, as `docker node ls` shows it. Required, unless `hostsFrom` or an inventory lists the hosts. An entry without `address` adds its keys to a host of `hostsFrom`.
  */
 export interface Hosts {
   [k: string]: HostSpec
 }
 /**
- * One machine that runbook reaches over SSH. Short form: its `address` alone.
+ * A machine that runbook reaches over SSH. Short form: just the value of `address`.
  */
 export interface HostSpec {
   /**
@@ -1419,13 +1419,13 @@ export interface HostSpec {
    */
   jump?: string
   /**
-   * Your own groups for this host. Its role in the cluster is set in `ucp`, `dtr` and `loadBalancer`. A single one needs no list.
+   * Your own roles (groups) for this host. Its role in the cluster is set under `ucp`, `dtr` and `loadBalancer`. A single value can be written without a list.
    *
-   * Items: Name of a group.
+   * Items: Name of a role.
    */
   roles?: string[]
   /**
-   * Site, zone or room that can fail as a whole. You are warned if one site has a majority.
+   * The host's failure domain, such as a data centre, zone or room. You are warned if one site holds a majority.
    */
   site?: string
   /**
@@ -1433,7 +1433,7 @@ export interface HostSpec {
    */
   identityFile?: string
   /**
-   * How commands get root privileges on this host. Default: `ssh.sudo`. `none`: the user already has what is needed (root, or a member of the docker group where that is enough). `nopasswd`: sudo without a password. `password`: sudo with `sudoPassword`.
+   * How commands get root privileges on this host. Default: `ssh.sudo`. `none`: the user already has enough privileges (root, or a member of the docker group if that is sufficient). `nopasswd`: sudo without a password. `password`: sudo with `sudoPassword`.
    */
   sudo?: 'none' | 'nopasswd' | 'password'
   /**
@@ -1446,34 +1446,34 @@ export interface HostSpec {
   password?: string
   vars?: Values
   /**
-   * Files with values (YAML or JSON), relative to the playbook. A later file wins over an earlier one. The encrypted values of a SOPS file become secrets.
+   * Files with variables (YAML or JSON), relative to the playbook. A later file overrides an earlier one. The encrypted values of a SOPS file become secrets.
    */
   varsFiles?: (
     | string
     | string[]
     | {
         /**
-         * A file, whose text without the last line end is the value.
+         * A text file. Its content, without the final line break, is the variable's value.
          */
         [k: string]: string
       }
   )[]
 }
 /**
- * Your own values, for conditions, `${{ vars.NAME }}` and templates. The nearest wins: `--set`, then the host, its roles, the playbook, `varsFiles`. Never write a secret here: list a SOPS file under `varsFiles`, or write `${{ secret("env:NAME") }}`.
+ * Your own variables, for conditions, `${{ vars.NAME }}` and templates. Precedence, highest first: `--set`, then the host, its roles, the playbook, `varsFiles`. Never write a secret here: list a SOPS file under `varsFiles`, or write `${{ secret("env:NAME") }}`.
  */
 export interface Values {
   /**
-   * A string, number, boolean, list or map. May refer to others, as in `${{ vars.base }}/data`. Left empty, it must be given elsewhere, for example with `--set`.
+   * A string, number, boolean, list or map. May refer to other variables, as in `${{ vars.base }}/data`. If it is empty, the value must be set elsewhere, for example with `--set`.
    */
   [k: string]: Json
 }
 /**
- * Hosts from a file that Terraform, OpenTofu or Ansible has written. Each output or group becomes a role of its hosts, and its name may stand for them in `managers`, `workers`, `dtr.replicas`, `registry.hosts` and `loadBalancer.hosts`.
+ * Hosts from a file that Terraform, OpenTofu or Ansible has written. Each output or group becomes a role of its hosts. You can write its name instead of the hosts in `managers`, `workers`, `dtr.replicas`, `registry.hosts` and `loadBalancer.hosts`.
  */
 export interface HostsFrom {
   /**
-   * What `tofu output -json`, `terraform output -json` or `ansible-inventory --list` has printed, relative to the playbook.
+   * File with the output of `tofu output -json`, `terraform output -json` or `ansible-inventory --list`, relative to the playbook.
    */
   file: string
   /**
@@ -1485,7 +1485,7 @@ export interface HostsFrom {
    */
   outputs?: string[]
   /**
-   * The key with the address, where the hosts of an output are objects with other keys than runbook's. No other key is read then.
+   * Name of the key that holds the address, for outputs whose host objects do not use runbook's key names. No other key is then read.
    */
   address?: string
   /**
@@ -1498,25 +1498,25 @@ export interface HostsFrom {
   groups?: string[]
 }
 /**
- * Values that all hosts of a role have.
+ * Variables for all hosts of a role, by role name.
  */
 export interface Roles {
   [k: string]: RoleSpec
 }
 /**
- * What the hosts of a role have in common.
+ * The settings that all hosts of a role share.
  */
 export interface RoleSpec {
   vars?: Values
   /**
-   * Files with values (YAML or JSON), relative to the playbook. A later file wins over an earlier one. The encrypted values of a SOPS file become secrets.
+   * Files with variables (YAML or JSON), relative to the playbook. A later file overrides an earlier one. The encrypted values of a SOPS file become secrets.
    */
   varsFiles?: (
     | string
     | string[]
     | {
         /**
-         * A file, whose text without the last line end is the value.
+         * A text file. Its content, without the final line break, is the variable's value.
          */
         [k: string]: string
       }
@@ -1527,7 +1527,7 @@ export interface RoleSpec {
  */
 export interface UcpSection {
   /**
-   * Version of the product with all three numbers, which is the tag of its image.
+   * Full product version (X.Y.Z), which is the tag of its image.
    */
   version: string
   /**
@@ -1543,7 +1543,7 @@ export interface UcpSection {
    */
   managers: string[]
   /**
-   * Hosts that join as workers for applications. Hosts of DTR replicas join by themselves and need not be listed.
+   * Hosts that join as workers for applications. Hosts of DTR replicas join automatically and need not be listed.
    *
    * @minItems 0
    *
@@ -1551,7 +1551,7 @@ export interface UcpSection {
    */
   workers?: string[]
   /**
-   * Nodes of the swarm that stay as they are though they are not hosts of this playbook, as Windows workers, by the name that `docker node ls` prints. `--prune` does not remove them.
+   * Swarm nodes that are not in this playbook and must be left alone, such as Windows workers. Use the names that `docker node ls` prints. `--prune` does not remove them.
    *
    * Items: Name of a node.
    */
@@ -1567,11 +1567,11 @@ export interface UcpSection {
    */
   adminPassword: string
   /**
-   * Key that unlocks the swarm (`docker swarm unlock-key`), for when no manager can tell it: all are locked, as after a power cut, or their majority is lost. Default: asked at the terminal. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
+   * Key that unlocks the swarm (`docker swarm unlock-key`), used if no manager can provide it. That happens when all managers are locked, as after a power cut, or have lost their quorum. Default: asked at the terminal. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
    */
   unlockKey?: string
   /**
-   * Additional names and addresses for the server certificate. The balancer's name and every manager's name and address are always included.
+   * Additional names and addresses for the server certificate. The load balancer's name and every manager's name and address are always included.
    *
    * Items: A DNS name or IP address.
    */
@@ -1584,7 +1584,7 @@ export interface UcpSection {
   controllerPort?: number
   upgrade?: UcpUpgrade
   /**
-   * Values for keys of UCP's own configuration: section, then key. All other keys stay as they are.
+   * Settings for UCP's configuration file, by section and then by key. All other settings stay as they are.
    */
   config?: {
     /**
@@ -1604,7 +1604,7 @@ export interface UcpSection {
    */
   podCidr?: string
   /**
-   * Licence file, relative to the playbook. It replaces UCP's licence if it expires later; a registry that is installed already keeps its own copy (RB0898).
+   * Licence file, relative to the playbook. It replaces UCP's licence if it expires later. A DTR that is installed already keeps its old licence (RB0898).
    */
   license?: string
   certificates?: Certificates
@@ -1620,11 +1620,11 @@ export interface UcpSection {
  */
 export interface UcpUpgrade {
   /**
-   * How many workers to upgrade at once. They are held back while the managers are upgraded (`--manual-worker-upgrade`), then follow in waves of this size, in the order of the playbook, hosts of replicas last; each wave waits until the one before is healthy. Default, and always below 3.2: the bootstrapper upgrades all workers itself.
+   * How many workers to upgrade at once. The managers are upgraded first (`--manual-worker-upgrade`). The workers follow in batches of this size, in playbook order, with DTR hosts last. Each batch waits until the previous one is healthy. By default, and always before UCP 3.2, UCP's installer upgrades all workers itself.
    */
   workersAtOnce?: number
   /**
-   * Pass `--force-recent-backup`. From 3.3 on, UCP refuses the upgrade unless it made a backup itself shortly before; this tells it that you have another one.
+   * Whether to pass `--force-recent-backup`, which tells UCP that you have your own backup. Without it, UCP 3.3 and later refuses to upgrade unless it has recently made a backup itself.
    *
    * @default false
    */
@@ -1648,11 +1648,11 @@ export interface Certificates {
   key: string
 }
 /**
- * A swarm of plain Docker Engines, without UCP. A swarm that is there already is taken as it is.
+ * A swarm of plain Docker Engines, without UCP. An existing swarm is adopted as it is.
  */
 export interface SwarmSection {
   /**
-   * Hosts that become managers: 1, 3, 5 or 7. The first one starts the swarm. A worker that is named here is promoted.
+   * Hosts that become managers: 1, 3, 5 or 7. The first one initialises the swarm. A worker that is named here is promoted.
    *
    * @minItems 1
    *
@@ -1668,27 +1668,27 @@ export interface SwarmSection {
    */
   workers?: string[]
   /**
-   * Nodes of the swarm that stay as they are though they are not hosts of this playbook, as Windows workers, by the name that `docker node ls` prints. `--prune` does not remove them.
+   * Swarm nodes that are not in this playbook and must be left alone, such as Windows workers. Use the names that `docker node ls` prints. `--prune` does not remove them.
    *
    * Items: Name of a node.
    */
   keepNodes?: string[]
   /**
-   * Network interface by which the nodes reach each other, the same on every node. Default: the address under `hosts`. Counts when a node joins; a member keeps the address it joined with.
+   * Network interface by which the nodes reach each other, the same on every node. Default: the address under `hosts`. It applies only when a node joins, so existing nodes keep their address.
    */
   advertiseAddr?: string
   /**
-   * Network interface for what containers send to each other, the same on every node. Default: that of `advertiseAddr`. Counts when a node joins; a member keeps what it joined with.
+   * Network interface for traffic between containers, the same on every node. Default: that of `advertiseAddr`. It applies only when a node joins, so existing nodes keep their setting.
    */
   dataPathAddr?: string
   /**
-   * UDP port for what containers send to each other. Set only when the swarm is started: another port than that of a running swarm is reported (RB0813).
+   * UDP port for traffic between containers. It applies only when the swarm is created. If a running swarm has a different port, that is reported (RB0813).
    *
    * @default 4789
    */
   dataPathPort?: number
   /**
-   * Address ranges that overlay networks are made from. They must not overlap the networks of the hosts. Set only when the swarm is started: other ranges than those of a running swarm are reported (RB0813).
+   * Address ranges from which overlay networks get their subnets. They must not overlap the hosts' networks. They apply only when the swarm is created. If a running swarm has different ranges, that is reported (RB0813).
    *
    * @minItems 1
    *
@@ -1696,21 +1696,21 @@ export interface SwarmSection {
    */
   defaultAddrPool?: string[]
   /**
-   * Size of each overlay network taken from `defaultAddrPool`, as the length of its mask. Set only when the swarm is started: another length than that of a running swarm is reported (RB0813).
+   * Prefix length of each overlay network taken from `defaultAddrPool`. It applies only when the swarm is created. If a running swarm has a different length, that is reported (RB0813).
    *
    * @default 24
    */
   defaultAddrPoolMaskLength?: number
   /**
-   * Whether managers wait for a key whenever their engine restarts. Default: as it is. Any manager at work tells the key (`docker swarm unlock-key`), and backups contain it.
+   * Whether a manager needs the unlock key after its engine restarts. Default: unchanged. Any running, unlocked manager can print the key (`docker swarm unlock-key`), and backups contain it.
    */
   autolock?: boolean
   /**
-   * Key that unlocks the swarm (`docker swarm unlock-key`), for when no manager can tell it: all are locked, as after a power cut, or their majority is lost. Default: asked at the terminal. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
+   * Key that unlocks the swarm (`docker swarm unlock-key`), used if no manager can provide it. That happens when all managers are locked, as after a power cut, or have lost their quorum. Default: asked at the terminal. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
    */
   unlockKey?: string
   /**
-   * Labels and availability of nodes, by host. What is not named here stays as it is.
+   * Labels and availability of nodes, by host. Anything that is not listed here stays as it is.
    */
   nodes?: {
     [k: string]: SwarmNode
@@ -1723,11 +1723,11 @@ export interface SwarmSection {
   }
 }
 /**
- * What one node of the swarm shall have.
+ * The settings of one swarm node.
  */
 export interface SwarmNode {
   /**
-   * Labels of the node, for constraints of services. Other labels stay.
+   * Node labels, for placement constraints. Other labels are kept.
    */
   labels?: {
     /**
@@ -1736,7 +1736,7 @@ export interface SwarmNode {
     [k: string]: string
   }
   /**
-   * Whether the node takes tasks: `active`, `pause` (no new ones) or `drain` (none, as for managers that only manage).
+   * Whether the node takes tasks: `active`, `pause` (no new tasks) or `drain` (no tasks, as for dedicated managers).
    */
   availability?: 'active' | 'pause' | 'drain'
 }
@@ -1751,13 +1751,13 @@ export interface SwarmNetwork {
    */
   attachable?: boolean
   /**
-   * Whether it has no route to the outside.
+   * Whether the network is cut off from external networks.
    *
    * @default false
    */
   internal?: boolean
   /**
-   * Its address range. Default: one of `defaultAddrPool`.
+   * The network's address range. Default: a subnet from `defaultAddrPool`.
    */
   subnet?: string
   /**
@@ -1775,7 +1775,7 @@ export interface SwarmNetwork {
  */
 export interface DtrSection {
   /**
-   * Version of the product with all three numbers, which is the tag of its image.
+   * Full product version (X.Y.Z), which is the tag of its image.
    */
   version: string
   /**
@@ -1789,31 +1789,31 @@ export interface DtrSection {
    */
   replicas: Replica[]
   /**
-   * URL that clients use, `https://name[:port]`. Default: the balancer's name and port for DTR.
+   * URL that clients use, `https://name[:port]`. Default: the load balancer's name and port for DTR.
    */
   externalUrl?: string
   certificates?: Certificates
   /**
-   * Whether `apply` brings the images along when `storage` names another folder, export or bucket. Pushes are refused during the last copy. Default: false, and such a change is refused until the images are there.
+   * Whether `apply` copies the images when `storage` changes to another folder, export or bucket. Pushes are refused during the final copy. Default: false, which refuses such a change until the images are in the new storage.
    */
   moveImages?: boolean
   /**
-   * Additional flags for the installer, one per item, as in its manual. Flags that runbook sets itself are refused. They have no effect on a product that is installed already, except `--max-wait`, which counts for upgrades to MSR 2.8 and later. Every replica gets `--replica-rethinkdb-cache-mb`.
+   * Additional flags for the installer, one per item, as in its manual. Flags that runbook sets itself are refused. They have no effect on a product that is installed already, except `--max-wait`, which also applies to upgrades to MSR 2.8 and later. Every replica gets `--replica-rethinkdb-cache-mb`.
    *
    * Items: One flag, with its value after '='.
    */
   extraFlags?: string[]
 }
 /**
- * One DTR replica. Short form: its `host` alone.
+ * One DTR replica. Short form: just the value of `host`.
  */
 export interface Replica {
   /**
-   * Host that runs it. It joins UCP as a worker.
+   * Host that runs the replica. It joins UCP as a worker.
    */
   host: string
   /**
-   * Its id, 12 hex digits. Default: derived from the names of playbook and host, so that it is known before anything runs.
+   * The replica id, 12 hex digits. Default: derived from the names of playbook and host, so that it is known before anything runs.
    */
   id?: string
   /**
@@ -1830,11 +1830,11 @@ export interface Replica {
   httpsPort?: number
 }
 /**
- * The open-source registry, CNCF Distribution, on hosts of its own: all members serve the same images from the shared storage under `storage`.
+ * The open-source registry, CNCF Distribution, on its own hosts. All members serve the same images from the shared storage under `storage`.
  */
 export interface RegistrySection {
   /**
-   * Hosts that run it. Any of them can serve every request, so two survive the loss of one.
+   * Hosts that run the registry. Each can serve every request, so with two hosts, one may fail.
    *
    * @minItems 1
    *
@@ -1842,11 +1842,11 @@ export interface RegistrySection {
    */
   hosts: string[]
   /**
-   * Version of the registry, compared by whole components: `2.8` is any 2.8.x.
+   * Version of the registry. A partial version matches by whole components: `2.8` matches any 2.8.x.
    */
   version: string
   /**
-   * Any long random text, which all members sign the state of uploads with. With a secret each, every push that reaches two members fails. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
+   * A long random string with which all members sign the state of uploads. If members had different secrets, every push that reached two of them would fail. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
    */
   secret: string
   /**
@@ -1856,29 +1856,29 @@ export interface RegistrySection {
    */
   port?: number
   /**
-   * URL that clients use, `https://name[:port]`. Default: the balancer's name and port for the registry, or the first host; members then answer with relative URLs, which also work behind a proxy that ends TLS.
+   * URL that clients use, `https://name[:port]`. Default: the load balancer's name and port for the registry, or the first host. With the default, members return relative URLs, which also work behind a proxy that terminates TLS.
    */
   externalUrl?: string
   certificates?: Certificates
   users?: RegistryUsers
   /**
-   * Number of the user that the registry runs as, 0 for root. It is the same on all hosts, because files in a shared folder belong to numbers, not names.
+   * User id that the registry runs as, 0 for root. It is the same on all hosts, because files in a shared folder are owned by numeric id.
    *
    * @default 5000
    */
   uid?: number
   mirrorOf?: MirroredRegistry
   /**
-   * Runs the registry in a container of this image, on hosts with Docker Engine, whatever their distribution. Default: the package `docker-registry` of Debian and Ubuntu. Without a `docker` section, the engines must already be installed.
+   * Container image to run the registry from, on hosts of any distribution that have Docker Engine. Default: the package `docker-registry` of Debian and Ubuntu. Without a `docker` section, the engines must already be installed.
    */
   image?: string
   tokenServer?: TokenServer
   /**
-   * Whether clients are redirected to the object store for layers. That relieves the members, but every client must reach the store and trust its certificate. Default: true for Amazon S3; false for S3 with an `endpoint` and for Swift.
+   * Whether clients are redirected to the object store for layers. This reduces the load on the members, but every client must reach the store and trust its certificate. Default: true for Amazon S3; false for S3 with an `endpoint` and for Swift.
    */
   redirect?: boolean
   /**
-   * Whether `apply` brings the images along when `storage` names another folder, export or bucket. Pushes are refused during the last copy. Default: false, and such a change is refused until the images are there.
+   * Whether `apply` copies the images when `storage` changes to another folder, export or bucket. Pushes are refused during the final copy. Default: false, which refuses such a change until the images are in the new storage.
    */
   moveImages?: boolean
   /**
@@ -1889,7 +1889,7 @@ export interface RegistrySection {
   foreignLayers?: string[]
 }
 /**
- * Who may log in, with their passwords. All of them may pull and push everything. Without users, anybody may.
+ * Users who may log in, with their passwords. Every user may pull and push all images. Without users, anybody may pull and push.
  */
 export interface RegistryUsers {
   /**
@@ -1898,11 +1898,11 @@ export interface RegistryUsers {
   [k: string]: string
 }
 /**
- * Another server says who may pull and push what: clients get a token there. In place of `users`.
+ * An external token server that decides who may pull and push which images. It replaces `users`.
  */
 export interface TokenServer {
   /**
-   * URL at which clients ask for tokens.
+   * URL at which clients request tokens.
    */
   realm: string
   /**
@@ -1910,7 +1910,7 @@ export interface TokenServer {
    */
   service: string
   /**
-   * Name that the server signs its tokens with.
+   * Issuer name in the server's tokens.
    */
   issuer: string
   /**
@@ -1918,11 +1918,11 @@ export interface TokenServer {
    */
   rootCertBundle?: string
   /**
-   * Keys that sign tokens, as a JSON Web Key Set: a file, relative to the playbook. From version 3 on, beside `rootCertBundle` or in its place.
+   * Keys that sign tokens, as a JSON Web Key Set: a file, relative to the playbook. Needs registry version 3 or later. Use it with or instead of `rootCertBundle`.
    */
   jwks?: string
   /**
-   * User as whom runbook checks every member. It has to be allowed to pull and push `runbook/check`.
+   * User that runbook logs in as to check each member. This user must be allowed to pull and push `runbook/check`.
    */
   username: string
   /**
@@ -1965,7 +1965,7 @@ export interface NfsStorage {
    */
   url: string
   /**
-   * Mount options. NFS 4 needs `nfsvers=4`. The open-source registry adds `lookupcache=positive` unless they set that cache, so that each member sees a new layer at once. DTR gets them unchanged; without them, an installed DTR keeps its mount as it is.
+   * Mount options. NFS 4 needs `nfsvers=4`. The open-source registry adds `lookupcache=positive` unless you set `lookupcache`, so that each member sees a new layer at once. DTR gets the options unchanged. Without this key, an installed DTR keeps its current mount.
    */
   options?: string
 }
@@ -1996,11 +1996,11 @@ export interface S3Storage {
    */
   rootDirectory?: string
   /**
-   * Access key. If this and `secretKey` are absent, the instance's role is used. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Access key. If this and `secretKey` are absent, the instance's role is used. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   accessKey?: string
   /**
-   * Secret key. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Secret key. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   secretKey?: string
   /**
@@ -2035,7 +2035,7 @@ export interface AzureStorage {
    */
   accountName: string
   /**
-   * Key of the account. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Key of the account. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   accountKey: string
   /**
@@ -2062,7 +2062,7 @@ export interface GcsStorage {
    */
   bucket: string
   /**
-   * JSON key of the service account. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * JSON key of the service account. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   keyFile: string
   /**
@@ -2085,11 +2085,11 @@ export interface SwiftStorage {
    */
   authUrl: string
   /**
-   * User of the store. A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * User of the store. A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   username: string
   /**
-   * Password of the user. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Password of the user. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable). A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   password: string
   /**
@@ -2097,15 +2097,15 @@ export interface SwiftStorage {
    */
   container: string
   /**
-   * Project (tenant) that the container belongs to. Version 3 of the identity service needs it. A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Project (tenant) that the container belongs to. Version 3 of the identity service needs it. A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   tenant?: string
   /**
-   * Domain of user and project. Version 3 of the identity service needs it. A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Domain of user and project. Version 3 of the identity service needs it. A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   domain?: string
   /**
-   * Region, if the store has several. A registry that is installed already keeps the value it was given: change it in its own settings too.
+   * Region, if the store has several. A registry that is installed already keeps the value it was given: change it in the registry's settings too.
    */
   region?: string
 }
@@ -2114,11 +2114,11 @@ export interface SwiftStorage {
  */
 export interface ManagedBalancer {
   /**
-   * Which program. HAProxy checks each member's health; open-source NGINX only notices refused connections.
+   * The load balancer software. HAProxy checks each member's health; open-source NGINX only notices refused connections.
    */
   kind: 'haproxy' | 'nginx'
   /**
-   * Hosts that run it, all with the same configuration.
+   * Hosts that run the load balancer, all with the same configuration.
    *
    * @minItems 1
    *
@@ -2131,7 +2131,7 @@ export interface ManagedBalancer {
   registry?: FrontendSpec
 }
 /**
- * The balancer's frontend for one product. Short form: its `name` alone.
+ * The load balancer's frontend for one product. Short form: just the value of `name`.
  */
 export interface FrontendSpec {
   /**
@@ -2139,20 +2139,20 @@ export interface FrontendSpec {
    */
   name: string
   /**
-   * Port that clients use. If another product has 443 at the same address, the default is 8443 for UCP, and 5000 for the open-source registry beside DTR.
+   * Port that clients use. If another product uses 443 on the same address, the default is 8443 for UCP, and 5000 for an open-source registry that runs alongside DTR.
    *
    * @default 443
    */
   port?: number
   /**
-   * Address the balancer listens on: '*' or one of its own. UCP and DTR never share a port on one address.
+   * Address that the load balancer listens on: '*' or one of its own addresses. UCP and DTR never share a port on one address.
    *
    * @default "*"
    */
   bind?: string
 }
 /**
- * The balancer's frontend for DTR, and the servers behind it. Short form: its `name` alone.
+ * The load balancer's frontend for DTR, and the servers behind it. Short form: just the value of `name`.
  */
 export interface DtrFrontendSpec {
   /**
@@ -2166,13 +2166,13 @@ export interface DtrFrontendSpec {
    */
   port?: number
   /**
-   * Address the balancer listens on: '*' or one of its own. UCP and DTR never share a port on one address.
+   * Address that the load balancer listens on: '*' or one of its own addresses. UCP and DTR never share a port on one address.
    *
    * @default "*"
    */
   bind?: string
   /**
-   * Members of the open-source registry that serve DTR's clients in its place, as address:port by their names. `runbook migrate` says what to write.
+   * Members of the open-source registry that serve DTR's clients instead of DTR, as a map from name to address:port. `runbook migrate` prints the value to use.
    */
   servedBy?: {
     /**
@@ -2182,7 +2182,7 @@ export interface DtrFrontendSpec {
   }
 }
 /**
- * A balancer that runbook does not manage, but changes with your commands.
+ * An external load balancer, whose pools runbook changes by running your commands.
  */
 export interface ExternalBalancer {
   /**
@@ -2194,7 +2194,7 @@ export interface ExternalBalancer {
    */
   host: string
   /**
-   * Adds a member to the pool of a product. A list of arguments, run without a shell. {product}, {host}, {address} and {port} are replaced.
+   * Command that adds a member to the pool of a product. A list of arguments, run without a shell. {product}, {host}, {address} and {port} are replaced.
    *
    * @minItems 1
    *
@@ -2202,7 +2202,7 @@ export interface ExternalBalancer {
    */
   add: string[]
   /**
-   * Removes a member from the pool of a product. A list of arguments, run without a shell. {product}, {host}, {address} and {port} are replaced.
+   * Command that removes a member from the pool of a product. A list of arguments, run without a shell. {product}, {host}, {address} and {port} are replaced.
    *
    * @minItems 1
    *
@@ -2210,7 +2210,7 @@ export interface ExternalBalancer {
    */
   remove: string[]
   /**
-   * Prints the members of a product's pool, one host name per line. A list of arguments, run without a shell. {product}, {host}, {address} and {port} are replaced.
+   * Command that prints the members of a product's pool, one host name per line. A list of arguments, run without a shell. {product}, {host}, {address} and {port} are replaced.
    *
    * @minItems 1
    *
@@ -2222,7 +2222,7 @@ export interface ExternalBalancer {
   registry?: FrontendSpec
 }
 /**
- * The applications on the swarm, by the names of their stacks. They are deployed in this order.
+ * The applications on the swarm, by stack name. They are deployed in this order.
  */
 export interface Stacks {
   [k: string]: StackSection
@@ -2249,7 +2249,7 @@ export interface StackSection {
     [k: string]: string
   }
   /**
-   * Variables whose values are secret. They may be used under `environment` only, where `docker service inspect` shows them; prefer `secrets`.
+   * Variables whose values are secret. They may be used only under `environment`. `docker service inspect` shows them there, so prefer `secrets`.
    */
   secretVariables?: {
     /**
@@ -2273,21 +2273,21 @@ export interface StackSection {
     [k: string]: StackLogin
   }
   /**
-   * What becomes of the data in each volume, by its key in the Compose files, or for a bind mount by its path on the node. With a `backup` section, a volume or writable bind mount that is not listed is refused (RB0526).
+   * How each volume is backed up. Name a volume by its key in the Compose files, and a bind mount by its path on the node. With a `backup` section, a volume or writable bind mount that is not listed is refused (RB0526).
    */
   volumes?: {
     [k: string]: StackVolume
   }
   /**
-   * How a client uses the stack: a URL that answers with a status below 400, or a shell command that exits with 0, within 10 seconds. A manager tries it after each change and for `status`, so it must be harmless.
+   * A health check of the stack from a client's view: a URL or a shell command. Within 10 seconds, the URL must return a status below 400, or the command must exit with 0. A manager runs the check after each change and for `status`, so it must be harmless.
    */
   client?: string
   /**
-   * Commands such as a migration, by service. When a release gives the service new tasks, its command runs once before any task is replaced: in the new image, with the service's variables, secrets, networks and volumes. If it fails, nothing is released.
+   * Commands to run before a release, such as a database migration, by service. If the release gives the service new tasks, the command runs once before any task is replaced. It runs in the new image, with the service's variables, secrets, networks and volumes. If it fails, nothing is released.
    */
   beforeRelease?: {
     /**
-     * A line for the image's `sh`, which replaces the entrypoint. Or a list, which the entrypoint gets in place of the service's `command`.
+     * The command, as a string or a list. A string is run by the image's `sh` instead of the entrypoint. A list is passed to the entrypoint instead of the service's `command`.
      *
      * @minItems 1
      */
@@ -2295,7 +2295,7 @@ export interface StackSection {
   }
   keep?: StackKeep
   /**
-   * How long all services may take until their new tasks run and are healthy, and how long each command under `beforeRelease` may take.
+   * Time limit for the new tasks of all services to be running and healthy. It also applies to each command under `beforeRelease`.
    *
    * @default 900
    */
@@ -2306,32 +2306,32 @@ export interface StackSection {
  */
 export interface StackLogin {
   /**
-   * User there.
+   * User name at that registry.
    */
   username: string
   /**
-   * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
+   * Password or access token at the upstream registry. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell), `prompt:QUESTION` (asked at the terminal) or `${{ vars.NAME }}` (a secret variable).
    */
   password: string
 }
 /**
- * Exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. A bind mount is named by its path, of letters, digits and `_ . / @ + -`; for a single file, mount its folder. With a `backup` section, a writable one without a decision is refused (RB0526), unless it is a socket or lies in /dev, /proc, /run, /sys, /tmp or /var/log.
+ * How one volume is backed up: exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. A bind mount is named by its path, which may contain letters, digits and `_ . / @ + -`. For a single file, mount its folder. With a `backup` section, a writable bind mount that is not listed is refused (RB0526). Sockets and paths in /dev, /proc, /run, /sys, /tmp or /var/log are exempt.
  */
 export interface StackVolume {
   /**
-   * The database that keeps its files in the volume. A server is dumped in its container, with all its databases and users, and with the login from the official image's variables. For `sqlite`, the node needs `sqlite3`. In a restore, the image's init scripts run first, and the dump replaces their data. The accounts that the service's variables name get their present passwords. An inventory of the server follows the dump in its file, as lines that begin with `--` or `#`; remove them before you give the file to `mongorestore` yourself.
+   * The type of database that keeps its files in the volume. A server is dumped in its container with all databases and users, using the login from the official image's variables. For `sqlite`, the node needs `sqlite3`. In a restore, the image's init scripts run first, and the dump replaces their data. The accounts named in the service's variables get their current passwords. The dump file ends with a list of the server's contents, in lines that begin with `--` or `#`. Remove these lines before you run `mongorestore` on the file yourself.
    */
   database?: 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'mongodb' | 'sqlite'
   /**
-   * Stream the volume's files into each backup. Without `stop`, a file that changes meanwhile may be torn. Keeps owners, modes, times (in whole seconds, from 1970 to 2242), links, sparse files and extended attributes, but no sockets. The node needs GNU tar.
+   * Copies the volume's files into each backup. Without `stop`, a file that changes during the copy may be inconsistent. Keeps owners, modes, times (in whole seconds, from 1970 to 2242), links, sparse files and extended attributes, but no sockets. The node needs GNU tar.
    */
   copy?: true
   /**
-   * With `copy`: stop the volume's services during the copy and the dumps of the stack's databases, so that all are from one moment. They start again after a failure, after Ctrl-C, or once nothing was read or sent for 90 seconds; if runbook is killed, `resume` starts them.
+   * With `copy`: whether to stop the volume's services during the copy and the stack's database dumps, so that all are consistent. The services also start again after a failure, after Ctrl-C, or after 90 seconds in which nothing was read or sent. If runbook is killed, `resume` starts them.
    */
   stop?: boolean
   /**
-   * A shell command that runs in the service's container, and prints the data on standard output. If it fails, prints nothing or is cut off, the backup stays incomplete. A pipe fails with any of its parts. While services are stopped for the backup, a dump may print nothing for more than 90 seconds only if its container is busy or it writes to standard error. The stack's secrets are masked in its messages; if runbook cannot read one without a prompt, all messages are withheld.
+   * A shell command that runs in the service's container and prints the data on standard output. If it fails, prints nothing or is cut off, the backup stays incomplete. A pipeline fails if any of its commands fails. While services are stopped for the backup, the dump must show activity every 90 seconds: output, a message on standard error, or a busy container. The stack's secrets are masked in its messages. If runbook cannot read a secret without a prompt, all messages are withheld.
    */
   dump?: string
   /**
@@ -2339,7 +2339,7 @@ export interface StackVolume {
    */
   load?: string
   /**
-   * With `dump` or a database server: a shell command that prints one number, such as the rows of the main table. Backups and restores compare it. Default: all rows of a `database`, or else the dump's size.
+   * With `dump` or a database server: a shell command that prints one number, such as the row count of the main table. Backups and restores compare it. Default: all rows of a `database`, or else the dump's size.
    */
   count?: string
   /**
@@ -2347,43 +2347,43 @@ export interface StackVolume {
    */
   service?: string
   /**
-   * The data outlives the cluster by other means. Say which: backups quote it.
+   * Declares that the data is protected by other means. Describe them here: backups quote this text.
    */
   elsewhere?: string
   /**
-   * The data is not worth keeping, as in a cache. Its service may move to any node.
+   * Declares that the data needs no backup, as for a cache. Its service may move to any node.
    */
   disposable?: true
 }
 /**
- * Values that somebody else changes, and that `apply` leaves as they are on the swarm.
+ * Values that are managed outside the playbook, and that `apply` leaves unchanged on the swarm.
  */
 export interface StackKeep {
   /**
-   * Variables that keep the value of the last release, unless `--set` gives one. The playbook's value is for the first release. Without this key, a released value stays until the playbook's value changes.
+   * Variables that keep the value of the last release, unless `--set` gives one. The playbook's value applies only to the first release. For other variables, a released value stays until the playbook's value changes.
    *
    * Items: A key of `variables`.
    */
   variables?: string[]
   /**
-   * Services whose number of replicas is left to an autoscaler. The Compose file's number is for a new service.
+   * Services whose number of replicas is left to an autoscaler. The Compose file's number applies only to a new service.
    *
    * Items: A service of the Compose files.
    */
   replicas?: string[]
 }
 /**
- * Services that custom steps install, by name. Steps that restart, upgrade or reboot their members go one member at a time, and are refused if they would cost the quorum.
+ * Clustered services that custom steps install, by name. Steps that restart, upgrade or reboot members handle one member at a time. A step that would break the quorum is refused.
  */
 export interface CustomServices {
   [k: string]: CustomServiceSection
 }
 /**
- * One service: where its members run, how many it needs, and how to ask them. Its commands run on each member's host.
+ * One clustered service: its hosts, its quorum, and the commands that check its members. The commands run on each member's host.
  */
 export interface CustomServiceSection {
   /**
-   * Hosts or roles of the members. Default: all hosts, or in a file of steps those of the step that uses it. A single one needs no list.
+   * Hosts or roles of the members. Default: all hosts. In a step file, the default is the hosts of the step that uses the file. A single value can be written without a list.
    *
    * @minItems 1
    *
@@ -2391,7 +2391,7 @@ export interface CustomServiceSection {
    */
   hosts?: string[]
   /**
-   * The systemd units of a member. Default: the name of the service. A single one needs no list.
+   * The systemd units of a member. Default: the name of the service. A single value can be written without a list.
    *
    * @minItems 1
    *
@@ -2399,7 +2399,7 @@ export interface CustomServiceSection {
    */
   unit?: string[]
   /**
-   * The packages whose upgrade restarts a member. A final `*` stands for any ending. Default: all whose names begin with the name of a unit. A single one needs no list.
+   * The packages whose upgrade restarts a member. A final `*` matches any suffix. Default: all packages whose names begin with the name of a unit. A single value can be written without a list.
    *
    * @minItems 1
    *
@@ -2407,33 +2407,33 @@ export interface CustomServiceSection {
    */
   packages?: string[]
   /**
-   * How many members must be healthy: `majority`, `one` or a number. With `each`, every host is a service of its own, called NAME-HOST.
+   * How many members must be healthy: `majority`, `one` or a number. With `each`, every host is a separate service, called NAME-HOST.
    *
    * @default "majority"
    */
   needs?: string | number
   /**
-   * Ends with 0 if this member is healthy. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   * Command that exits with 0 if this member is healthy. It must be read-only, and times out after 10 seconds. It is run by `sh`. May contain `${{ … }}`.
    */
   healthy: string
   /**
-   * Ends with 0 if this member leads. The leader goes down last. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   * Command that exits with 0 if this member is the leader. The leader is taken down last. It must be read-only, and times out after 10 seconds. It is run by `sh`. May contain `${{ … }}`.
    */
   leader?: string
   /**
-   * Makes another member the leader. Runs on the leader before it goes down or leaves. If that still leads after `withinSeconds`, the run stops and it stays up. A text for `sh`. May contain `${{ … }}`.
+   * Command that makes another member the leader. It runs on the leader before that member is taken down or removed. If the member is still the leader after `withinSeconds`, it stays up and the run stops. It is run by `sh`. May contain `${{ … }}`.
    */
   handOver?: string
   /**
-   * Prints the id of the cluster that this member's data belongs to, or nothing if it has no data. Members must print the same. It also runs on a stopped member, where it may fail. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   * Command that prints the cluster id in this member's data, or nothing if there is no data. All members must print the same id. It also runs on a stopped member, where it may fail. It must be read-only, and times out after 10 seconds. It is run by `sh`. May contain `${{ … }}`.
    */
   identity?: string
   /**
-   * Starts this member as the first, for a service whose members cannot simply start together. Runs on one member, while all are stopped. Needs `position`. A text for `sh`. May contain `${{ … }}`.
+   * Command that starts the first member, for a service whose members cannot simply start together. It runs on one member while all are stopped. Needs `position`. It is run by `sh`. May contain `${{ … }}`.
    */
   bootstrap?: string
   /**
-   * Prints a whole number that says how far this stopped member's data is, or nothing if it has no data. The member with the highest runs `bootstrap`. A text for `sh`. May contain `${{ … }}`.
+   * Command that prints how recent a stopped member's data is, as a whole number, or nothing if there is no data. The member with the highest number runs `bootstrap`. It is run by `sh`. May contain `${{ … }}`.
    */
   position?: string
   members?: ServiceMembers
@@ -2449,43 +2449,43 @@ export interface CustomServiceSection {
     [k: string]: string
   }
   /**
-   * How long a member may take to become healthy, or to hand over.
+   * How long a member may take to become healthy, or to hand over leadership.
    *
    * @default 120
    */
   withinSeconds?: number
   /**
-   * Your own procedure for a lost quorum, such as a link or a command. `status` names it, and never runs it.
+   * Your own recovery instructions for a lost quorum, such as a link or a command. `status` shows this text and never runs it.
    */
   whenLost?: string
 }
 /**
- * How the service lists its members, and how one joins and leaves when `hosts` changes.
+ * Commands that list the service's members, and add or remove one when `hosts` changes.
  */
 export interface ServiceMembers {
   /**
-   * Prints the host name or the address of each member, as the playbook has it, and nothing else. Runs on a healthy member. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   * Command that prints only the host name or address of each member, as written in the playbook. It runs on a healthy member. It must be read-only, and times out after 10 seconds. It is run by `sh`. May contain `${{ … }}`.
    */
   list: string
   /**
-   * Makes the service accept this host. Runs on the new member, while that is stopped and empty. `$PEER` is the address of a healthy member. Needs `remove`. A text for `sh`. May contain `${{ … }}`.
+   * Command that adds this host to the service. It runs on the new member, which is stopped and has no data. `$PEER` is the address of a healthy member. Needs `remove`. It is run by `sh`. May contain `${{ … }}`.
    */
   add?: string
   /**
-   * Makes the service forget `$MEMBER`, a word that `list` has printed. Runs on a healthy member. Without `add`, only for members that have left the playbook. A text for `sh`. May contain `${{ … }}`.
+   * Command that removes `$MEMBER`, a name or address from `list`, from the service. It runs on a healthy member. Without `add`, it runs only for members that are no longer in the playbook. It is run by `sh`. May contain `${{ … }}`.
    */
   remove?: string
 }
 /**
- * How a client uses the service, for `apply`, `status` and drills. A text alone is `read`.
+ * Commands that test the service as a client, for `apply`, `status` and drills. A plain string is the `read` command.
  */
 export interface ServiceClient {
   /**
-   * Ends with 0 if the service answers. With `write`, it prints the value of `$KEY`, or nothing if there is none. It only reads, and has 10 seconds. A text for `sh`. May contain `${{ … }}`.
+   * Command that exits with 0 if the service responds. With `write`, it prints the value of `$KEY`, or nothing if there is none. It must be read-only, and times out after 10 seconds. It is run by `sh`. May contain `${{ … }}`.
    */
   read: string
   /**
-   * Stores any value under `$KEY`. Only drills run it, to measure lost writes. A text for `sh`. May contain `${{ … }}`.
+   * Command that stores any value under `$KEY`. Only drills run it, to measure lost writes. It is run by `sh`. May contain `${{ … }}`.
    */
   write?: string
 }
@@ -2498,35 +2498,35 @@ export interface ServiceData {
    */
   copy?: string
   /**
-   * With `copy`: stop that member meanwhile.
+   * With `copy`: whether to stop the member while its folder is archived.
    */
   stop?: true
   /**
-   * Prints the data of a healthy member, or writes it to the file `$DUMP`. A text for `sh`. May contain `${{ … }}`.
+   * Command that prints the data of a healthy member, or writes it to the file `$DUMP`. It is run by `sh`. May contain `${{ … }}`.
    */
   dump?: string
   /**
-   * Reads a dump from its input, or from the file `$DUMP`. Without `folder` it runs once, while the service is healthy. A text for `sh`. May contain `${{ … }}`.
+   * Command that loads a dump from standard input or from the file `$DUMP`. Without `folder` it runs once, while the service is healthy. It is run by `sh`. May contain `${{ … }}`.
    */
   load?: string
   /**
-   * With `dump`: the folder with the data. A restore then stops all members, empties this folder and, without `live`, runs `load` on each. May contain `${{ … }}`.
+   * With `dump`: the folder with the data. A restore stops all members and empties this folder. Without `live`, it then runs `load` on each member. May contain `${{ … }}`.
    */
   folder?: string
   /**
-   * With `folder`: `load` needs a running service, as for SQL. A restore then empties the folder on all members, starts the service anew and runs `load` once.
+   * With `folder`: whether `load` needs a running service, as for SQL. A restore then empties the folder on all members, starts the service from scratch and runs `load` once.
    */
   live?: true
   /**
-   * With `live`: deletes what the service keeps outside its folder. A restore runs it once, while all members are stopped and empty. A text for `sh`. May contain `${{ … }}`.
+   * With `live`: a command that deletes the state that the service keeps outside its folder. A restore runs it once, while all members are stopped and empty. It is run by `sh`. May contain `${{ … }}`.
    */
   reset?: string
   /**
-   * With `folder` and `count`: starts one server alone on that folder, and returns once it answers. `backup trial` runs it with `load` and `count`, cut off from the live member. A text for `sh`. May contain `${{ … }}`.
+   * With `folder` and `count`: a command that starts a standalone server on that folder for a test restore, and returns once the server responds. `backup trial` runs it with `load` and `count`, isolated from the live member. It is run by `sh`. May contain `${{ … }}`.
    */
   trial?: string
   /**
-   * With `dump`: prints a number, such as that of the rows, by which a shrunken backup or a failed load is noticed. A text for `sh`. May contain `${{ … }}`.
+   * With `dump`: a command that prints a number, such as a row count. It is used to detect a backup that has shrunk, or a failed load. It is run by `sh`. May contain `${{ … }}`.
    */
   count?: string
   /**
@@ -2534,12 +2534,12 @@ export interface ServiceData {
    */
   elsewhere?: string
   /**
-   * The data is not worth a backup.
+   * Declares that the data needs no backup.
    */
   disposable?: true
 }
 /**
- * A bucket in Amazon S3 or a compatible store. If the store refuses the bucket's name in the path, as Alibaba OSS and Tencent COS do, runbook puts it into the host name. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload; without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old backups: a lifecycle rule for noncurrent versions frees the space. With s3:ListBucketMultipartUploads, the next backup removes the parts of a killed upload. A file may have 48.8 TiB at Amazon, a volume or dump 8 TiB. An upload holds one part in memory: 64 MB at most, or 1/9000 of a larger file. For a volume or dump, whose size is not known, twice the data on its host's fullest local disk counts, or 5 TiB if that is less. Up to that size, the parts are equal, as Cloudflare R2 requires. Uploads are retried for five minutes, and downloads continue where they stopped.
+ * A bucket in Amazon S3 or a compatible store. If the store rejects path-style URLs, as Alibaba OSS and Tencent COS do, runbook puts the bucket's name into the host name. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload. Without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old backups, so add a lifecycle rule for noncurrent versions to free the space. With s3:ListBucketMultipartUploads, the next backup removes the parts of a killed upload. The size limit at Amazon is 48.8 TiB for a file, and 8 TiB for a volume or dump. An upload holds one part in memory: at most 64 MB, or 1/9000 of a larger file. The size of a volume or dump is estimated as twice the data on its host's fullest local disk, up to 5 TiB. Up to that estimate, all parts have the same size, as Cloudflare R2 requires. Uploads are retried for five minutes, and downloads resume where they stopped.
  */
 export interface Bucket {
   /**
@@ -2569,7 +2569,7 @@ export interface Bucket {
    */
   secretKey: string
   /**
-   * Session token that belongs to temporary keys. A reference like `secretKey`, never the secret itself. The keys must outlast the backup.
+   * Session token for temporary keys. A reference like `secretKey`, never the secret itself. The keys must stay valid until the backup has finished.
    */
   sessionToken?: string
   /**
@@ -2590,18 +2590,18 @@ export interface BackupSection {
    */
   maxAgeHours?: number
   /**
-   * `backup create` also test-restores the new backup's volumes and services, and fails if one cannot be restored.
+   * Whether `backup create` also runs a test restore of the new backup's volumes and services. The command fails if one cannot be restored.
    */
   trial?: boolean
   keep?: BackupKeep
   /**
-   * With false, a backup stops no engine, and so leaves out the swarm's raft log. After the loss of all managers, a restore then makes a new swarm from the playbook, without earlier releases, and without the secrets and node labels that were made by hand.
+   * Whether a backup stops one manager's engine to save the swarm's Raft log. Without that log, a restore after the loss of all managers creates a new swarm from the playbook. Earlier releases are then lost, as are secrets and node labels that were created by hand.
    *
    * @default true
    */
   stopEngine?: boolean
   /**
-   * The manager whose swarm state is archived; its engine is stopped meanwhile. That state can be restored only at the same address. Default: of those that do not lead, the one with the fewest pinned services.
+   * The manager whose swarm state is archived. Its engine is stopped during the backup. That state can be restored only at the same address. Default: the non-leader with the fewest services that are tied to it by a volume or constraint.
    */
   swarmHost?: string
   /**
@@ -2613,7 +2613,7 @@ export interface BackupSection {
    */
   passphrase?: string
   /**
-   * Folder on the hosts for archives until they are in the store. It needs room for the largest one. From there they are streamed through the controller, in about 120 MB of memory, or 220 MB with a bucket.
+   * Folder on the hosts that holds archives until they are uploaded to the backup store. It needs space for the largest archive. Archives are streamed through the machine that runs runbook, using about 120 MB of memory, or 220 MB with a bucket.
    *
    * @default "/var/lib/runbook/backup"
    */
@@ -2622,7 +2622,7 @@ export interface BackupSection {
   images?: BackupImages
 }
 /**
- * Where backups are stored: exactly one of the three.
+ * Where backups are stored: exactly one of `directory`, `host` and `s3`.
  */
 export interface BackupTarget {
   /**
@@ -2633,7 +2633,7 @@ export interface BackupTarget {
   s3?: Bucket
 }
 /**
- * A folder on a host of this playbook, on a disk that outlives the others.
+ * A folder on a host of this playbook, on a disk that survives the loss of the other hosts.
  */
 export interface BackupHost {
   /**
@@ -2646,7 +2646,7 @@ export interface BackupHost {
   path: string
 }
 /**
- * Encrypt each archive with age before it leaves this machine. Archives contain private keys and the unlock key. `runbook new key` makes a key, which is tested before a backup starts. Backups from before this setting can still be restored.
+ * Encrypt each archive with age before it leaves this machine. Archives contain private keys and the unlock key. `runbook new key` creates a key. The key is tested before each backup. Earlier, unencrypted backups can still be restored.
  */
 export interface BackupEncryption {
   /**
@@ -2663,7 +2663,7 @@ export interface BackupEncryption {
   identity: string
 }
 /**
- * Hosts send images, volumes and dumps straight into a restic repository, which stores only what is new. The rest of each backup goes into `to` and into the repository, which is therefore a whole backup. The first backup creates the repository.
+ * A restic repository to which hosts send images, volumes and dumps directly. It stores only new data. The rest of each backup goes both to `to` and to the repository, so the repository holds complete backups. The first backup creates the repository.
  */
 export interface ResticSection {
   /**
@@ -2698,11 +2698,11 @@ export interface ResticSection {
   program?: ResticProgram
 }
 /**
- * restic for hosts whose distribution has none from 0.18 on: the executable, plain or packed with bzip2. Give `url` or `file`.
+ * A restic executable, plain or compressed with bzip2, for hosts whose distribution does not have restic 0.18 or later. Give `url` or `file`.
  */
 export interface ResticProgram {
   /**
-   * Address from which hosts download it. With `bundle`, `runbook bundle` does that for them.
+   * URL from which hosts download the executable. With `bundle`, `runbook bundle` downloads it for them.
    */
   url?: string
   /**
@@ -2715,21 +2715,21 @@ export interface ResticProgram {
   sha256: string
 }
 /**
- * How the images are kept, since DTR's own backups do not contain them: exactly one of the three. Default for an open-source registry on a folder or NFS: `copy`.
+ * How the images are backed up: exactly one of `copy`, `snapshot` and `elsewhere`. DTR's own backups do not contain them. Default for an open-source registry on a folder or NFS: `copy`.
  */
 export interface BackupImages {
   /**
-   * Add the images to the backup as an archive, through the disk of the replica's host, which needs room for them. For local and NFS storage.
+   * Adds the images to the backup as an archive. The archive is first written to the replica's host, which needs disk space for it. For local and NFS storage.
    */
   copy?: true
   snapshot?: BackupSnapshot
   /**
-   * The images outlive the cluster by other means (a versioned bucket, a mirrored array). Say which: the backup quotes it.
+   * Declares that the images are protected by other means, such as a versioned bucket or a mirrored array. Describe them here: the backup quotes this text.
    */
   elsewhere?: string
 }
 /**
- * One command that takes a snapshot of the image store, and one that restores it.
+ * One command that takes a snapshot of the image storage, and one that restores it.
  */
 export interface BackupSnapshot {
   /**
@@ -2737,7 +2737,7 @@ export interface BackupSnapshot {
    */
   host: string
   /**
-   * Takes the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the backup.
+   * Command that takes the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the backup.
    *
    * @minItems 1
    *
@@ -2745,7 +2745,7 @@ export interface BackupSnapshot {
    */
   command: string[]
   /**
-   * Restores the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the backup.
+   * Command that restores the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the backup.
    *
    * @minItems 1
    *
@@ -2758,7 +2758,7 @@ export interface BackupSnapshot {
  */
 export interface InputSpec {
   /**
-   * What the value means. A terminal asks with these words.
+   * What the value means. It is used as the prompt in a terminal.
    */
   description: string
   /**
@@ -2768,7 +2768,7 @@ export interface InputSpec {
    */
   type?: 'string' | 'integer' | 'number' | 'boolean'
   /**
-   * The value if none is given. An input with a default is not asked for.
+   * The value if none is given. There is no prompt for an input with a default.
    */
   default?: string | number | boolean
   /**
@@ -2785,7 +2785,7 @@ export interface InputSpec {
   choices?: (string | number | boolean)[]
 }
 /**
- * A command that only reads, and what its output is. Its texts may use `vars`, `host`, `hosts` and `roles`.
+ * A read-only command, and the format of its output. Its strings may use `vars`, `host`, `hosts` and `roles`.
  */
 export interface FactSpec {
   /**
@@ -2801,44 +2801,44 @@ export interface FactSpec {
    */
   shell?: string
   /**
-   * The host to ask, for all hosts. Default: each host is asked for itself.
+   * The one host that runs the command, whose result all hosts use. Default: each host runs the command and uses its own result.
    */
   host?: string
   /**
-   * The value if the command fails. Without it, a failing command refuses the plan where the fact is used.
+   * The value if the command fails. Without a default, a plan that uses the failed fact is refused.
    */
   default?: Json
   /**
-   * What the output is. `text`: one text, without surrounding white space. `lines`: a list of texts, without empty ones. `json`: any value. Default: `text`.
+   * The format of the output. `text`: a string, without surrounding white space. `lines`: a list of the non-empty lines. `json`: any JSON value. Default: `text`.
    */
   format?: 'text' | 'json' | 'lines'
   /**
-   * The output is secret: it is read just before each use and never stored. It can stand where `secret(…)` can: in a command's `env` and `stdin`, a file's `content` and a template's variables. Default: false.
+   * Whether the output is a secret, which is read just before each use and never stored. It is allowed wherever `secret(…)` is: in a command's `env` and `stdin`, a file's `content` and a template's variables. Default: false.
    */
   secret?: boolean
   /**
-   * The step, group or product that has to be done before the command can tell anything. It is then asked just before each use: in `when`, a command's `argv`, `env` and `stdin`, a file's `content` and a template's variables. Default: it is asked when the plan is made.
+   * The step, group or product that must be done before the command can run. The command then runs just before each use: in `when`, a command's `argv`, `env` and `stdin`, a file's `content` and a template's variables. Default: it runs during planning.
    */
   after?: string
 }
 /**
- * One step of your own: a name, where and when it runs, and exactly one action, or `steps`.
+ * One custom step: a name, where and when it runs, and exactly one action, or `steps`.
  */
 export interface CustomStep {
   /**
-   * What it is for, as shown in plans. Must be unique: with the host it forms the step's id. Only a step with `uses` may go without.
+   * The step's name, as shown in plans. It must be unique, because name and host form the step's id. Only a step with `uses` may omit it.
    */
   name?: string
   /**
-   * What waits for this step: a product (docker, ucp, storage, dtr, loadBalancer) or a kind of step as shown in a plan.
+   * What this step must run before: a product (docker, ucp, storage, dtr, loadBalancer) or a kind of step as shown in a plan.
    */
   before?: string
   /**
-   * What this step waits for: a product (docker, ucp, storage, dtr, loadBalancer) or a kind of step as shown in a plan. With neither `before` nor `after`, it comes after everything.
+   * What this step must run after: a product (docker, ucp, storage, dtr, loadBalancer) or a kind of step as shown in a plan. With neither `before` nor `after`, it comes after everything.
    */
   after?: string
   /**
-   * Hosts or roles it runs on: manager, worker, dtr, loadBalancer, or your own, or `${{ vars.NAME }}`. Default: all hosts. A single one needs no list.
+   * Hosts or roles that the step runs on: manager, worker, dtr, loadBalancer, your own, or `${{ vars.NAME }}`. Default: all hosts. A single value can be written without a list.
    *
    * @minItems 1
    *
@@ -2850,15 +2850,15 @@ export interface CustomStep {
    */
   when?: string
   /**
-   * Makes the step once for each entry of a list or map, for example `${{ vars.users }}`, worked out for each host. It may come from an earlier step, as in `${{ lines(facts.found) }}`. The step reads the entry as `item`, and that of a map as `item.key` and `item.value`.
+   * Repeats the step for each entry of a list or map, such as `${{ vars.users }}`, which is evaluated per host. The list may come from an earlier step, as in `${{ lines(facts.found) }}`. The step reads a list entry as `item`, and a map entry as `item.key` and `item.value`.
    */
   forEach?: NonNullable<Json>
   /**
-   * What it may cost. `interrupts`: a service is unavailable for a while. `irreversible`: it cannot be undone. A step that deletes (`state: absent`, `prune`, `replaces`) is always irreversible.
+   * The risk of running the step. `interrupts`: a service is unavailable for a while. `irreversible`: it cannot be undone. A step that deletes (`state: absent`, `prune`, `replaces`) is always irreversible.
    */
   risk?: 'none' | 'interrupts' | 'irreversible'
   /**
-   * How often the step is tried again when it has failed. A group or step file begins again on the host that failed, but never repeats an irreversible step, a `pause`, a request that is not `repeatable`, or a step that takes a member down.
+   * How many times a failed step is retried. A group or step file starts again on the host that failed. It never repeats an irreversible step, a `pause`, a request that is not `repeatable`, or a step that takes a service member down.
    */
   retries?: number
   /**
@@ -2866,43 +2866,43 @@ export interface CustomStep {
    */
   retryDelaySeconds?: number
   /**
-   * Words by which `--tags` and `--skip-tags` choose this step, or all steps of this group. A step tagged `always` is chosen by any `--tags`, and one tagged `never` runs only if another of its tags is asked for.
+   * Tags by which `--tags` and `--skip-tags` select this step, or all steps of this group. Any `--tags` selects a step tagged `always`. A step tagged `never` runs only if another of its tags is selected.
    */
   tags?: string[] | string
   /**
-   * Whether the step or group runs on only one of its hosts: the first that the run does not leave out.
+   * Whether the step or group runs on only one of its hosts: the first one that is included in the run.
    *
    * @default false
    */
   once?: boolean
   /**
-   * On a step with `steps`: how many hosts, or which share of them, go through all its steps before the next hosts begin. Default: all.
+   * On a step with `steps`: the batch size, as a number or percentage of hosts. Each batch runs all the steps before the next batch starts. Default: all hosts.
    */
   atOnce?: number | string
   register?: Register
   /**
-   * On a step with `steps`: whether each of them waits until the one before it has ended on all hosts. With `false`, only some do, such as the step after a `waitFor`. With `never`, only a step with other hosts does.
+   * On a step with `steps`: whether each step waits until the previous one has finished on all hosts. With `false`, only some steps wait, such as the step after a `waitFor`. With `never`, a step waits only after a `pause`, or if its hosts differ from the previous step's.
    *
    * @default false
    */
   lockstep?: true | false | 'never'
   /**
-   * On a step with `steps`: on how many of its hosts, or which share of them, it may fail before everything stops. The others continue, and the run ends with exit code 15. Default: 0.
+   * On a step with `steps`: the number or percentage of hosts that may fail without stopping the run. The other hosts continue, and the run ends with exit code 15. Default: 0.
    */
   mayFail?: number | string
   /**
-   * With `atOnce`: a condition, written like `when`. The batches with a host on which it holds go last. It cannot use a value that is read during the run. Default: none.
+   * With `atOnce`: a condition, written like `when`, that selects the hosts to change last. Batches that contain such a host run last. It cannot use a value that is read during the run. Default: none.
    */
   last?: string
   /**
-   * With a `drain` of HAProxy: how long open sessions get to end. After that, the run warns and continues.
+   * With an HAProxy `drain`: how long to wait for open sessions to end. After that, the run warns and continues.
    *
    * @default 30
    */
   drainSeconds?: number
   drain?: Drain
   /**
-   * Names of earlier steps. This one is due when one of them has changed something: on this host if they run here, else on any. What is due is noted on the host, so nothing loses it. Goes with `command`, `reboot`, a `service` that is `restarted`, `reloaded` or `completed`, a group and `uses`. A step inside a step file is named as in plans: `nginx: Settings`. A single one needs no list.
+   * Names of earlier steps that trigger this step when they change something. If they run on this host, only a change on this host counts. Otherwise, a change on any host counts. A pending trigger is stored on the host, so it is never lost. Works with `command`, `reboot`, a group, `uses`, and a `service` that is `restarted`, `reloaded` or `completed`. Name a step inside a step file as plans do: `nginx: Settings`. A single value can be written without a list.
    *
    * @minItems 1
    *
@@ -2937,12 +2937,12 @@ export interface CustomStep {
   show?: ShowAction
   manual?: ManualAction
   /**
-   * A question that is asked before the step does its work, for each host and item. The answer is `yes`, `skip` or `stop`. May contain `${{ … }}`.
+   * A confirmation prompt that appears before the step runs, for each host and item. The answer is `yes`, `skip` or `stop`. May contain `${{ … }}`.
    */
   confirm?: string
   pause?: PauseAction
   /**
-   * A file with steps, relative to this one or in a git repository, in place of an action. It has `steps`, and `vars` with its parameters and their defaults. Its steps see only those values. It may return `outputs`. The name of the step is by default that of the file.
+   * A step file to run instead of an action, relative to this file or in a git repository. The step file has `steps`, and `vars` with its parameters and their defaults. Its steps see only those variables. It may return `outputs`. The step's name defaults to the name of the step file.
    */
   uses?:
     | string
@@ -2967,7 +2967,7 @@ export interface CustomStep {
    */
   inherit?: boolean
   /**
-   * On a group, or at the top of a step file: the values that `register` gives to the later steps. May contain `${{ … }}`.
+   * On a group, or at the top of a step file: the values that `register` passes to later steps. May contain `${{ … }}`.
    */
   outputs?: {
     /**
@@ -2985,17 +2985,17 @@ export interface CustomStep {
     [k: string]: NonNullable<Json>
   }
   /**
-   * With `forEach`: the most items that the list may have on a host. With more, no item runs. Default: 100 for a list that is read during the run, and no limit for others.
+   * With `forEach`: the maximum number of items per host. If the list is longer, no item runs. Default: 100 for a list that is read during the run, and no limit for others.
    */
   maxItems?: number
   /**
-   * On a step with `rescue`: whether the run goes on, and can succeed, once the `rescue` steps have succeeded. A step whose outcome is unknown is never rescued.
+   * On a step with `rescue`: whether the run continues, and can succeed, once the `rescue` steps have succeeded. A step whose outcome is unknown is never rescued.
    *
    * @default false
    */
   continueAfterRescue?: boolean
   /**
-   * On a step with `steps`: steps for each host that began the group and did not finish it, after a failure or Ctrl-C. The run still fails, unless `continueAfterRescue` is set. They cannot have `rescue` or `always` themselves.
+   * On a step with `steps`: steps that run after a failure or Ctrl-C, on each host that began the group and did not finish it. The run still fails, unless `continueAfterRescue` is set. These steps cannot have `rescue` or `always` themselves.
    *
    * @minItems 1
    */
@@ -3007,14 +3007,14 @@ export interface CustomStep {
    */
   always?: CustomStep[]
   /**
-   * Steps that belong together, in place of an action. They share `hosts`, `when`, `forEach`, `before` and `after` of this one.
+   * A group of steps, instead of an action. They share this step's `hosts`, `when`, `forEach`, `before` and `after`.
    *
    * @minItems 1
    */
   steps?: CustomStep[]
 }
 /**
- * Keeps the output of a `command`, the answer to an `http` request, or the `outputs` of a group or step file, as `facts.NAME` for the later steps of this run. After a loop, that is a map with an entry for each item. If the step has one host, all hosts read its output; otherwise each reads its own. Short form: its `name` alone.
+ * Saves the output of a `command`, the response to an `http` request, or the `outputs` of a group or step file, as `facts.NAME` for the later steps of this run. After a loop, that is a map with an entry for each item. If the step has one host, all hosts read its output; otherwise each reads its own. Short form: just the value of `name`.
  */
 export interface Register {
   /**
@@ -3022,7 +3022,7 @@ export interface Register {
    */
   name: string
   /**
-   * How the output is read.
+   * How the output is parsed.
    *
    * @default "text"
    */
@@ -3034,12 +3034,12 @@ export interface Register {
    */
   secret?: boolean
   /**
-   * The value where the step was skipped. Without it, a step that needs the value fails.
+   * The value to use if the step was skipped. Without it, a step that needs the value fails.
    */
   default?: string
 }
 /**
- * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.
+ * A command: a list of arguments, or text for `sh`. Short form: just the value of `shell`.
  */
 export interface CommandLineSpec {
   /**
@@ -3056,7 +3056,7 @@ export interface CommandLineSpec {
   shell?: string
 }
 /**
- * A command that only reads, so it can run at any time. Exit code 0 means success. Short form: the text of `shell` alone.
+ * A read-only command, which may be run at any time. Exit code 0 means success. Short form: just the value of `shell`.
  */
 export interface Look {
   /**
@@ -3077,7 +3077,7 @@ export interface Look {
   output?: string
 }
 /**
- * Tests the new text before it takes the file's place. `${{ file }}` is the path where it finds it. If the command fails, the step fails and the old file stays as it was. It has 30 seconds. Short form: the text of `shell` alone.
+ * Command that validates the new content before it replaces the file. `${{ file }}` is the path of the new content. If the command fails, the step fails and the old file is kept. It times out after 30 seconds. Short form: just the value of `shell`.
  */
 export interface ValidateCommand {
   /**
@@ -3106,7 +3106,7 @@ export interface TemplateAction {
    */
   path: string
   /**
-   * Permissions in octal, quoted. Default: an existing file keeps its mode, and a new one gets 0644. A file with a secret gets 0600 if it is new, and is left to its owner if it was open to all users.
+   * Permissions in octal, quoted. Default: an existing file keeps its mode, and a new one gets 0644. A new file with a secret gets 0600. An existing file with a secret is restricted to its owner if it was open to all users.
    */
   mode?: string
   /**
@@ -3129,15 +3129,15 @@ export interface TemplateAction {
   validate?: ValidateCommand
 }
 /**
- * Where packages come from besides the distribution: a source for apt, dnf, yum or zypper, with its key.
+ * An additional package repository for apt, dnf, yum or zypper, with its signing key.
  */
 export interface PackageSourceAction {
   /**
-   * Name of its file: small letters, digits and `-`. May contain `${{ … }}`.
+   * Name of its file: lowercase letters, digits and `-`. May contain `${{ … }}`.
    */
   name: string
   /**
-   * Whether it should be there.
+   * Whether the cron job should exist.
    *
    * @default "present"
    */
@@ -3183,7 +3183,7 @@ export interface PackageSourceAction {
    */
   keySha256?: string
   /**
-   * Install packages from this source although nobody has signed them. Whoever can change the source, or the way to it, then gets root on the host.
+   * Whether to install unsigned packages from this source. Anybody who can tamper with the source or the connection to it then gets root on the host.
    */
   unsigned?: boolean
   /**
@@ -3213,11 +3213,11 @@ export interface HttpLook {
   insecure?: boolean
 }
 /**
- * What to remove. Nothing is removed just because the playbook does not mention it: name it here, or use `apply --prune` to remove everything that left the playbook; what `ucp.keepNodes` names stays.
+ * Nodes and DTR replicas to remove. Nothing is removed just because the playbook does not mention it. List it here, or use `apply --prune` to remove everything that is no longer in the playbook. Nodes in `ucp.keepNodes` are kept.
  */
 export interface Absent {
   /**
-   * Ids of DTR replicas to remove, besides those on the nodes in `absent.nodes`: unwanted or dead members, ghosts, and remains of replicas that the registry does not know.
+   * Ids of DTR replicas to remove, besides those on the nodes in `absent.nodes`. These can be unwanted replicas, dead replicas (even if only DTR's list still has them), or leftovers of replicas that DTR does not list.
    *
    * Items: Id of a registry replica: 12 hex digits.
    */
@@ -3230,15 +3230,15 @@ export interface Absent {
   nodes?: string[]
 }
 /**
- * One finding that is known and accepted here. It is still shown, as a note with this reason.
+ * One finding that you accept for this cluster. It is still shown, as a note with your reason.
  */
 export interface Acceptance {
   /**
-   * Code of the finding. `runbook explain CODE` says whether it can be accepted.
+   * Code of the finding. `runbook explain CODE` shows whether it can be accepted.
    */
   code: string
   /**
-   * Why, for the next reader.
+   * Why the finding is acceptable, for whoever reads the playbook later.
    */
   reason: string
   /**
@@ -3255,11 +3255,11 @@ export interface Acceptance {
   host?: string
 }
 /**
- * When support of a version ends, where the vendor has moved the date or runbook knows none: product and line (UCP or MKE, DTR or MSR, Docker or MCR), and the day. `status` tells it.
+ * End-of-support dates, for versions whose date the vendor has moved or runbook does not know. Each key is a product (UCP or MKE, DTR or MSR, Docker or MCR) and a release line. `status` reports the dates.
  */
 export interface SupportDates {
   /**
-   * The day as YYYY-MM-DD.
+   * The date, as YYYY-MM-DD.
    */
   [k: string]: string
 }

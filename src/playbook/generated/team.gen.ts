@@ -1,7 +1,7 @@
 // Made from schemas/team.schema.json by `npm run generate`. Do not edit.
 
 /**
- * `team.yml` in the folder of the workers: what `runbook team start` does by itself, and who is told.
+ * `team.yml`, in the workers' folder: the jobs that `runbook team start` runs on a schedule, and who is notified.
  */
 export interface TeamFile {
   /**
@@ -9,7 +9,7 @@ export interface TeamFile {
    */
   team: 1
   /**
-   * Where notices of changes and schedules go. A list of words is a command that gets only the notices of schedules.
+   * Where to send notices about changes and schedules. Short form: a command as a list of arguments, which gets only the notices about schedules.
    *
    * @minItems 1
    */
@@ -17,7 +17,7 @@ export interface TeamFile {
     | string[]
     | {
         /**
-         * Send each notice as a mail.
+         * Sends each notice by email.
          */
         mail?: {
           /**
@@ -40,22 +40,22 @@ export interface TeamFile {
          */
         webhook?: string
         /**
-         * A command that gets each notice on standard input, as words.
+         * A command that gets each notice on standard input, as a list of arguments.
          *
          * @minItems 1
          */
         command?: string[]
       }
   /**
-   * The address at which people read `runbook team page`. Notices link to it.
+   * The URL at which people open `runbook team page`. Notices link to it.
    */
   link?: string
   /**
-   * A file for Prometheus' node exporter (textfile collector), relative to this one.
+   * Metrics file to write for the textfile collector of Prometheus' node exporter, relative to this file.
    */
   metrics?: string
   /**
-   * What is done regularly, by name. Each names one thing to do.
+   * Scheduled jobs, by name. Each has exactly one action.
    */
   schedules?: {
     [k: string]: Schedule
@@ -63,35 +63,35 @@ export interface TeamFile {
 }
 export interface Schedule {
   /**
-   * The inventory for the playbook or the drill, as after `-i`.
+   * The inventory for the playbook or the drill, as given with `-i`.
    */
   inventory?: string
   /**
-   * When, as in a crontab, in UTC. With a sixth field in front also seconds.
+   * When the job runs, in crontab syntax and UTC. An optional sixth field at the start gives the seconds.
    */
   at: string
   /**
-   * A playbook: are its cluster's clients served? The team is told when the verdict changes.
+   * A playbook whose cluster is checked with `status`. The team is notified when the verdict changes.
    */
   status?: string
   /**
-   * A drill on spare hosts: run it. Other drills are refused, since a drill checks no approvals.
+   * A drill to run on spare hosts. Other drills are refused, because drills do not check approvals.
    */
   drill?: string
   /**
-   * A playbook: does its cluster still match it? Hosts are only read.
+   * A playbook whose cluster is checked for drift. Nothing on the hosts is changed.
    */
   drift?: string
   /**
-   * A drill: could it begin now? Guards, clients and groups are checked, and nothing is broken.
+   * A drill to check for readiness. Its guards, test clients and quorums are checked, but no fault is injected.
    */
   readiness?: string
   /**
-   * A drill, or a folder of them: is one overdue by its `cadence`?
+   * A drill, or a folder of drills, to check for being overdue according to `cadence`.
    */
   drills?: string
   /**
-   * A playbook: make a backup set.
+   * A playbook whose cluster is backed up.
    */
   backup?: string
 }
