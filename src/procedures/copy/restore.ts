@@ -105,7 +105,7 @@ function withShareChecked(step: Step): readonly Step[] {
     ...stepDefaults,
     id: `restore.checkShare@${host}:${folder}`,
     kind: 'restore.checkShare',
-    title: `Check that ${folder} on ${host} is not a share with data`,
+    title: `Check that ${folder} on ${host} is not a non-empty network share`,
     section: step.section,
     host,
     needs,

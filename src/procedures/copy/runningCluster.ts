@@ -30,7 +30,7 @@ export function buildFinishSteps({ topology, after }: Context): readonly Step[] 
     ...stepDefaults,
     id: `restore.finishCopy@${host}`,
     kind: 'restore.finishCopy',
-    title: `Record on ${host} that the copy is complete`,
+    title: `Record on ${host} that the restore is complete`,
     section: 'Restore',
     host,
     needs: after,

@@ -205,12 +205,15 @@ function findUnexplainedFault(
   const { host } = member
   const whyUnknown = explainInconclusiveCommand(service, member, facts)
   if (whyUnknown !== undefined)
-    return { text: `the member on ${host} ${whyUnknown}`, help: `correct the command, or repair ${host}` }
+    return {
+      text: `the member on ${host} ${whyUnknown}`,
+      help: `correct that command in the playbook, or repair the service on ${host}`,
+    }
   const refusal = explainWhyClientsAreRefused(service, member, facts)
   if (refusal !== undefined)
     return {
       text: `the member on ${host} ${refusal}`,
-      help: `correct the setting that was applied to ${host}`,
+      help: `correct the service's configuration on ${host}`,
     }
   const isYetToJoin = diagnoseMembership(service, facts)?.newcomers.includes(member)
   if (isYetToJoin || diagnoseColdStart(service, facts) === 'due') return undefined

@@ -9,12 +9,12 @@ const WORDINGS = {
   comparedSecret: {
     code: 'RB0967',
     problem: 'compares a secret during planning, when secrets are not read',
-    help: "compare it in a step's 'when' or in an 'assert', or pass it in 'env' to a command",
+    help: "compare the secret in a step's `when` or in an `assert`, or pass it to a command in `env`",
   },
   wordAsBoolean: {
     code: 'RB0115',
     problem: 'uses a word such as no or off as a truth value, but it is a string',
-    help: 'write true or false where the value is set, or compare it with the word, as in == "no"',
+    help: 'set the value to true or false, or compare it as a string, for example with == "no"',
   },
 } as const
 

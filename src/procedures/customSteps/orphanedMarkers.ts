@@ -112,7 +112,7 @@ export function withStepsForOrphanedMarkers(
     const { marker, cause } = successor
     const handOver: Step = {
       ...discard,
-      title: `Carry the pending run of '${orphan.step}' over to '${marker.replace(/^.*\//, '')}'`,
+      title: `Rename the pending onChange step '${orphan.step}' to '${marker.replace(/^.*\//, '')}'`,
       run: [buildOpToMarkHandlersPending(cause, [marker]), ...discard.run],
       leaves: [markerPresentCheck(orphan.host, marker)],
       touches: {},
@@ -129,7 +129,7 @@ function buildDiscardStep({ name }: Topology, { host, step }: Orphan): Step {
   return {
     id: `steps.forget@${host}:${step.replace('@', '-')}`,
     kind: 'steps.forget',
-    title: `Discard the pending run of '${step}'`,
+    title: `Cancel the pending onChange step '${step}'`,
     section: 'Custom steps',
     host,
     needs: [],

@@ -202,7 +202,7 @@ export class StepGraph {
     return [...this.#steps.values()]
   }
   add(step: Step): void {
-    if (this.#steps.has(step.id)) throw new Error(`two steps have the id ${step.id}`)
+    if (this.#steps.has(step.id)) throw new Error(`internal error: two steps have the id ${step.id}`)
     this.#steps.set(step.id, step)
   }
   addDependencies(id: StepId, more: readonly StepId[]): void {

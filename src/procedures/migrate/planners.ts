@@ -210,7 +210,7 @@ export function buildCopyImagesStep(
     last: { section: SECTIONS.closed, title: `Copy the last images from ${names}, and compare every digest` },
     rest: {
       section: SECTIONS.afterwards,
-      title: `Copy from ${names} until clients stop pushing to the old registry`,
+      title: `Copy images from ${names} until clients stop pushing to the old registry`,
     },
   }[round]
   return {

@@ -124,7 +124,7 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       .filter(host => awaitingRestore.includes(host))
       .map(host => ({
         ...buildLeaveLostSwarmStep(topology, host, after),
-        title: `Delete the old swarm state on ${host}; it rejoins when its volume is restored`,
+        title: `Make ${host} leave the old swarm (it rejoins once its volume is restored)`,
       }))
     const joinSteps = filterStepsKeepingDependencies(
       clusterSteps,

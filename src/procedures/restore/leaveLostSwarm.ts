@@ -108,7 +108,7 @@ export function rejoinIfUnknownToBackup(topology: Topology, join: Step): Step {
   const isAboutOwnSwarmState = ({ fact, host }: Check) => isFact(fact, 'docker.swarm') && host === join.host
   return {
     ...irreversibleJoin,
-    title: `Rejoin ${join.host} if it joined after the backup was made`,
+    title: `Rejoin ${join.host} to the swarm if the backup does not list it`,
     requires: [...join.requires.filter(check => !isAboutOwnSwarmState(check)), ...leave.requires],
     run: [...leave.run, ...join.run],
     risk: 'interrupts',

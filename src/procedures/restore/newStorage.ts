@@ -163,7 +163,7 @@ function planRegistryLeaves({ topology, after }: Context, source: RestoreSource)
     ...stepDefaults,
     id: `storage.leave@${host}`,
     kind: 'storage.leave',
-    title: `Stop the registry on ${host}, and release its old storage`,
+    title: `Stop the registry on ${host}, and unmount its old storage`,
     section: 'Registry',
     host,
     needs: after,

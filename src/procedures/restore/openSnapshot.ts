@@ -94,7 +94,7 @@ export function buildSnapshotSteps(
     ...imageRestoreDefaults,
     id: `restore.claim@${host}`,
     kind: 'restore.claim',
-    title: `Check on ${host} that the snapshot would replace no images`,
+    title: `Check on ${host} that the restore will overwrite no images`,
     host,
     needs,
     requires: [target.isEmpty],

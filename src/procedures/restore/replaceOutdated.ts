@@ -31,7 +31,7 @@ export function deleteOutdatedReplicasFirst(restore: Step, outdated: readonly Re
   const firstAfterFetch = restore.run.findIndex(op => 'fetch' in op) + 1
   return {
     ...restore,
-    title: `${restore.title}, after deleting the older replica on ${names}`,
+    title: `${restore.title}, after deleting the outdated DTR replica on ${names}`,
     requires: [
       ...restore.requires.filter(check => !replicaKeys.includes(factKey(check))),
       ...outdated.map(replica => ({ ...dtrMajorityQuery(replica), is: { seen: false } })),

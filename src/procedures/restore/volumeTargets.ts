@@ -104,16 +104,16 @@ function chooseTarget(
     return { located, volume, part, host: survivor, hasMovedHere: true }
   if (survivor)
     return {
-      why: `${survivor} has newer data, but is not an active node that meets the constraints of its services`,
-      help: `make ${survivor} an active node that meets the constraints until the restore is done. To continue without that data, remove the volume there`,
+      why: `${survivor} has newer data than the backup, but is not an active node that meets the placement constraints of the volume's services`,
+      help: `make ${survivor} an active node that meets the placement constraints until the restore is done. To give up the newer data instead, remove the volume from ${survivor}`,
     }
   if (!canRestoreVolumeFromPart(volume, part)) return explainWhyDumpCannotBeLoaded(volume, part)
   const deployed = readVolumeUses(topology, facts)?.services
   const dumper = findDumpingService(volume)?.spec.Name ?? ''
   if (part.how === 'dump' && only && deployed && !deployed[dumper])
     return {
-      why: `service ${dumper}, which loads its dump, is not deployed`,
-      help: '`runbook status FILE` shows how to restore it',
+      why: `service ${dumper} is needed to load the volume's dump, but is not deployed`,
+      help: 'run `runbook status FILE` to see how to restore the service',
     }
   const volumeHost = 'host' in located ? [located.host, ...listSuccessorsOf(topology, located.host)] : []
   const preferred = only?.to ? [only.to] : [...volumeHost, ...located.runsOn, part.host, ...eligibleHosts]
@@ -128,11 +128,11 @@ function chooseTarget(
 function explainWhyHostMayHideNewerData(facts: Facts, { volume }: Located, host: HostName): Obstacle {
   if (isEngineStopped(facts, host))
     return {
-      why: `${host} may still have newer data, but its Docker Engine is stopped`,
+      why: `${host} may still have newer data than the backup, but its Docker Engine is stopped`,
       help: `run \`systemctl start docker\` on ${host}, then run the restore again`,
     }
   return {
-    why: `${host} may still have newer data, but its engine does not list its volumes`,
+    why: `${host} may still have newer data than the backup, but its Docker Engine did not report whether the volume exists`,
     help: `make sure that \`docker volume inspect ${volume.name}\` works on ${host}, then run the restore again`,
   }
 }
@@ -167,8 +167,8 @@ function explainWhyServiceWouldLackOtherVolume(
   const leftBehind = staying.filter(hasDataOnOtherHost).find(sharesService)?.volume
   if (!leftBehind) return undefined
   return {
-    why: `on ${host} its service would not have the data of volume ${leftBehind.name}`,
-    help: `restore both, with --volume ${[...restoredNames, leftBehind.name].join()}, or declare ${leftBehind.key} \`disposable\``,
+    why: `a service that uses it also needs volume ${leftBehind.name}, whose data is not on ${host}`,
+    help: `restore the volumes together with --volume ${[...restoredNames, leftBehind.name].join()}, or mark volume ${leftBehind.key} as \`disposable\` in the playbook`,
   }
 }
 

@@ -125,7 +125,7 @@ function buildCloseOldConnectionsStep(
     ...stepDefaults,
     id: `loadBalancer.finish@${host}`,
     kind: 'loadBalancer.finish',
-    title: `Let old connections through ${host} finish`,
+    title: `Wait for old connections to close on load balancer ${host}`,
     section,
     host,
     needs,

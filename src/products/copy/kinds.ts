@@ -13,7 +13,7 @@ export const copyKindDocs: readonly KindDoc[] = [
     kind: 'restore.checkShare',
     title: 'Check a folder before a backup is restored into it',
     when: "Another cluster's backup is restored into a folder that was empty when the plan was made.",
-    does: 'Fails if a network share that contains files was mounted on the folder after the plan was made.',
+    does: 'Checks that the folder to be restored is not a network share that already contains files. Such a share may belong to the original cluster, and may have been mounted after the plan was made.',
     care: 'Changes nothing.',
   },
   {

@@ -12,7 +12,7 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.answer',
     title: 'Wait until a service answers clients',
     when: 'A service defines `client`. This step runs last, even after the steps with `after: services`.',
-    does: 'Waits until the `client.read` command succeeds on the member.',
+    does: "Waits until the playbook's `client.read` command succeeds on a host of the service.",
     care: 'Changes nothing. Some services answer clients on just one member, so the step may require less. Only the leader must answer if no follower has ever answered. A service without `leader` and `identity` needs just one answer, until a second member has answered once.',
   },
   {
@@ -24,17 +24,17 @@ export const customServiceStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'service.add',
-    title: 'Add a member to a service',
+    title: 'Add a host to a clustered service',
     when: 'A host of the service is missing from the output of `members.list`. If the service defines `members.add`, the step also runs for a member that has lost its data. Such a loss is detected through `data.folder` or `identity`. The step runs before the first custom step that starts the systemd unit.',
-    does: 'Stops the systemd units on the new member, and moves the contents of its data folder to `FOLDER.before-TIME`. Then runs `members.add` and starts the units.',
+    does: "Stops the service's systemd units on the new host, and moves the contents of its data folder to `FOLDER.before-TIME`. Then adds the host to the cluster with the playbook's `members.add` command, and starts the units.",
     care: 'Members are added one at a time, because a new member counts towards the quorum before it is running. For a service without `members.add`, the step only restarts the units, because a package may have started them with other settings.',
   },
   {
     kind: 'service.remove',
-    title: 'Remove a member from a service',
+    title: 'Remove a host from a clustered service',
     when: 'With `--prune`, when `members.list` shows a member that is not in the playbook. The step also removes a member that has lost its data, so that `members.add` can add it again.',
-    does: 'Runs `members.remove` on a healthy member. If the removed member is still under `hosts`, its systemd units are stopped and disabled. If it is the leader, `handOver` runs first.',
-    care: 'Members that are not known to be running are removed before any new member joins. Running members are removed last. A removed member keeps its data on disk.',
+    does: "Removes a host from the service's cluster, by running the playbook's `members.remove` command on a healthy member. If the host is the leader, the `handOver` command runs first.",
+    care: 'Members that are not known to be running are removed before any new member joins. Running members are removed last. A removed member keeps its data on disk. If it is still listed under `hosts`, its systemd units are stopped and disabled.',
   },
   {
     kind: 'service.note',
@@ -54,8 +54,8 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.load',
     title: "Load a service's data from the backup",
     when: "After the step `service.clear`. If the service is not installed, or must be running for `load`, this step also waits for the playbook's custom steps.",
-    does: "Fetches the service's data from the backup, and restores it into the data folder of each stopped member. With `live`, the step starts the emptied service and runs `load` just once.",
-    care: 'If `data` names no folder, `load` runs once on the leader (or on the first member, if there is no leader). It then overwrites the data in place, and the old data is not kept. If the service runs during `load`, `ip rule` blocks its TCP ports for all hosts except its members. After a failed load, the ports stay blocked until the step `service.start` or `service.open` runs. A reboot also unblocks them.',
+    does: "Fetches the service's data from the backup, and restores it into the data folder on each of its hosts while the service is stopped.",
+    care: 'If the playbook sets `live`, the step starts the emptied service and runs the `load` command just once. If `data` names no folder, `load` runs once on the leader (or on the first member, if there is no leader). It then overwrites the data in place, and the old data is not kept. If the service runs during `load`, `ip rule` blocks its TCP ports for all hosts except its members. After a failed load, the ports stay blocked until the step `service.start` or `service.open` runs. A reboot also unblocks them.',
   },
   {
     kind: 'service.start',
@@ -66,7 +66,7 @@ export const customServiceStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'service.open',
-    title: "Open a service's ports after an unfinished restore",
+    title: "Unblock a service's ports after an unfinished restore",
     when: "An unfinished restore has left a member's ports blocked, and the playbook accepts the data loss (RB1427).",
     does: "Removes the routing rules that block the service's ports. They are listed in /run/runbook-closed.NAME.",
     care: 'Clients can then reach the service, although its data may be only partly restored.',
@@ -75,8 +75,8 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.trial',
     title: "Test-restore a service's dump",
     when: 'During `runbook backup trial`, and after each backup if `backup.trial` is set. Applies to services that define `data.trial`.',
-    does: 'Runs the commands `trial`, `load` and `count` on one member, if possible not the leader. The commands are isolated from the network and from live processes. They can write only to an empty data folder, /tmp and /run. The result is printed at the end of the run.',
-    care: "Needs root, `unshare`, `ip`, and space in `backup.spool` for the dump and the loaded data. The test uses the member's CPU and memory. It can still reach sockets outside the data folder, /tmp and /run. It does not test `reset`, `bootstrap` or the joining of other members: use a drill for that.",
+    does: "Tests that a service's dump can be restored, without touching the live data. Runs the playbook's `trial`, `load` and `count` commands on one of the service's hosts, if possible not the leader. The result is printed at the end of the run.",
+    care: "Needs root, `unshare`, `ip`, and space in `backup.spool` for the dump and the loaded data. The test uses the member's CPU and memory. Its commands are isolated from the network and from live processes, and can write only to an empty data folder, /tmp and /run. They can still reach sockets outside those folders. The step does not test `reset`, `bootstrap` or the joining of other members: use a drill for that.",
   },
   {
     kind: 'service.discard',

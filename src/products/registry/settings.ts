@@ -105,7 +105,7 @@ const NOT_DRIVERS = ['cache', 'delete', 'maintenance', 'redirect', 'tag']
 
 function parseConfigYaml(text: string): Json | undefined {
   if (yaml === undefined)
-    throw new Error('loadSettingsReader() must be awaited before registry.settings is queried')
+    throw new Error("internal error: the YAML parser for the registry's config.yml is not loaded yet")
   const { parse } = yaml
   return undefinedOnError(() => parse(text) as Json)
 }

@@ -20,7 +20,7 @@ export const stackStepKinds: readonly KindDoc[] = [
     kind: 'stack.answer',
     title: 'Wait until a stack answers clients',
     when: 'At the end of a run, for a stack with `client`.',
-    does: "Tries the URL or command under the stack's `client` from a manager, for up to a minute.",
+    does: "Checks that the stack answers clients. From a swarm manager, requests the URL or runs the command in the stack's `client` setting. Retries for up to a minute.",
     care: 'Changes nothing. If this check fails after a release, `rollback --stack` returns to the previous release.',
   },
   {

@@ -67,7 +67,7 @@ export const storageStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'storage.leave',
-    title: 'Stop using a lost storage',
+    title: "Stop using the registry's lost storage",
     when: "The registry's storage has failed, and the playbook names a new storage.",
     does: 'Stops using a storage that was lost. The open-source registry is stopped on the host, and the lost storage is unmounted. DTR is made read-only, switched to the new storage, and made writable again. DTR keeps its tags.',
     care: 'Images that exist only in the old storage can no longer be pulled. Nothing is deleted from the old storage.',

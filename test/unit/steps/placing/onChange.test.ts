@@ -191,7 +191,7 @@ describe('onChange', () => {
     const { plan, facts } = await setup.plan()
     expect(reportOrphanedMarkers(topology, facts)).toEqual([])
     expect(lines(plan, facts)).toEqual([
-      "+ Carry the pending run of 'time-service@m1' over to 'clock@m1'",
+      "+ Rename the pending onChange step 'time-service@m1' to 'clock@m1'",
       expect.stringContaining('Clock'),
     ])
     await setup.apply()
@@ -216,7 +216,7 @@ describe('onChange', () => {
           "'time-service' on m1 has been pending since run R7, but the playbook no longer has an onChange step of that name there",
       },
     ])
-    expect(lines(plan, facts)).toEqual(["+ Discard the pending run of 'time-service@m1'"])
+    expect(lines(plan, facts)).toEqual(["+ Cancel the pending onChange step 'time-service@m1'"])
     await setup.apply()
     expect(Object.keys(files)).toEqual(['/etc/chrony.conf'])
     expect((await setup.plan()).plan.steps).toHaveLength(3)
@@ -231,7 +231,7 @@ describe('onChange', () => {
     files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
     const { plan, facts } = await setup.plan()
     expect(reportOrphanedMarkers(topology, facts)).toMatchObject([{ code: 'RB0918', host: 'm1' }])
-    expect(lines(plan, facts)).toEqual(["+ Discard the pending run of 'time-service@m1'"])
+    expect(lines(plan, facts)).toEqual(["+ Cancel the pending onChange step 'time-service@m1'"])
     await setup.apply()
     expect((await setup.plan()).plan).toEqual(before.plan)
   })
