@@ -119,7 +119,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
   switch (event.kind) {
     case 'run-started':
       if (event.plan !== run.plan)
-        throw new Error(`the journal's run-started event is for plan ${event.plan}, not ${run.plan}`)
+        throw new Error(`the run's journal belongs to plan ${event.plan}, but the run's plan is ${run.plan}`)
       return resetStepsForResume(run, writable(run.steps))
     case 'cleanup-started': {
       const { steps = [], repeat = [] } = run.cleanup ?? {}
@@ -201,7 +201,7 @@ function withoutDecisions(run: Run, ids: readonly StepId[]): Run {
 function addItems(run: Run, event: EventOfKind<'items-listed'>, steps: StepMap): Run {
   const { reopened } = getStepAndAssertState(run, event.step, event, ['waiting'])
   if (run.lists?.has(event.step))
-    throw new Error(`the journal lists the loop items of step ${event.step} twice`)
+    throw new Error(`the run's journal is inconsistent: it lists the loop items of step ${event.step} twice`)
   const ids = new Set(listItemIds(event.steps, event.items))
   for (const [id, step] of reopened ? steps : []) {
     if (id === getTemplateId(id) || !event.steps.includes(getTemplateId(id))) continue
@@ -264,7 +264,9 @@ function resetStepsThatSequenceNeverReached(run: Run, event: SequenceResult, ste
   for (const id of event.steps) {
     const step = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
     if (!isQueuedInSequence(step))
-      throw new Error(`step ${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
+      throw new Error(
+        `the run's journal is inconsistent: a host returned step ${id} unstarted, but it was never sent in a batch`,
+      )
     steps.set(id, resetStepThatHostNeverStarted(step))
   }
   return steps
@@ -323,7 +325,9 @@ function advanceStep(
     case 'op-ended': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
       if (step.open !== event.op)
-        throw new Error(`command ${event.op} of step ${event.step} ended without having started`)
+        throw new Error(
+          `the run's journal is inconsistent: command ${event.op} of step ${event.step} ended without having started`,
+        )
       return keepOnlySettledProgress(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
@@ -431,7 +435,9 @@ function getStepAndAssertState(run: Run, id: StepId, event: Event, states: reado
   const step = run.steps.get(id)
   if (!step) throw new Error(`event ${event.kind} names ${id}, which is not a step of this plan`)
   if (!states.includes(step.state))
-    throw new Error(`journal event ${event.kind} is not valid while step ${id} is ${step.state}`)
+    throw new Error(
+      `the run's journal is inconsistent: event ${event.kind} is not valid while step ${id} is ${step.state}`,
+    )
   return step
 }
 

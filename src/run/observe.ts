@@ -281,7 +281,7 @@ function describeFailedQuery(exit: Exit | undefined, { redact }: Runtime): strin
 
 /** Always throws. Used as the callback that reads a value from a host, for commands that must not need such a value. */
 export const rejectLateFact = (ref: FactRef): never => {
-  throw new Error(`a host query must not depend on the result of another query (${ref.fact})`)
+  throw new Error(`internal error: a query to a host depends on the result of another query (${ref.fact})`)
 }
 
 function registerAllStringsAsSecrets(answer: Json, runtime: Runtime): void {

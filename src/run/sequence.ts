@@ -120,7 +120,7 @@ async function bindSequenceStep(step: Step, attempt: number, context: StepContex
         const { line, fact } = await buildFactQuery(check, runtime)
         const shellCheck = fact.shellCheck?.(check.args, check.is)
         if (shellCheck === undefined)
-          throw new Error(`the check ${check.fact} cannot be evaluated on the host itself`)
+          throw new Error(`internal error: the check ${check.fact} has no shell version to run on the host`)
         return { line, check: shellCheck }
       }),
     )
@@ -133,7 +133,7 @@ async function bindSequenceStep(step: Step, attempt: number, context: StepContex
     } else if ('write' in op) {
       const content = Buffer.from(await bindValue(op.content, runtime, rejectLateFact))
       effects.push({ write: op.write, content, mode: formatModeForHost(op) })
-    } else throw new Error('a batch can only run commands and write files')
+    } else throw new Error('internal error: a batch of steps can only run commands and write files')
   }
   return { needs: await bindChecks(step.requires), goal: await bindChecks(step.goal), effects }
 }

@@ -176,10 +176,10 @@ export async function simulateFromCheckpoint(
     }
     // Consistency check: rebuilding the run from its logged events must give the same step states as the run itself.
     if (run && serializeSteps(run) !== serializeSteps(replayEvents(plan, events, from?.run)))
-      throw new Error('the journal read back is another run')
+      throw new Error("internal error: a simulated run's journal does not match the states of its steps")
     if (isOutcomeKnown || run?.outcome === 'done' || part === faults.length) break
   }
-  if (!run) throw new Error('the run was killed without a fault')
+  if (!run) throw new Error('internal error: a simulated run was killed, although no failure was injected')
   const argv = [...receivedCommands].map(line => line.argv.join(' '))
   const leaks = findSecretLeaks(secrets, events, argv)
   return { simulation, events, run, calls, argv, secrets, leaks, part }

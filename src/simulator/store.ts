@@ -9,7 +9,7 @@ export function createSimulatedStore(simulation: Simulation) {
   }
   const readOrThrow = (name: string): string => {
     const text = files()[name]
-    if (text === undefined) throw new Error(`the simulated store has no ${name}`)
+    if (text === undefined) throw new Error(`the simulated backup store has no file ${name}`)
     return text
   }
   return {
@@ -26,7 +26,7 @@ export function createSimulatedStore(simulation: Simulation) {
       yield Buffer.from(readOrThrow(name)) as Uint8Array
     },
     opened(): AsyncIterable<Uint8Array> {
-      throw new Error('the simulated store opens no messages')
+      throw new Error('the simulator cannot decrypt a passphrase-protected backup')
     },
     text: (name: string) => Promise.resolve(files()[name]),
     folders: () =>

@@ -57,9 +57,9 @@ export const volumeStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'volume.count',
-    title: 'Count the restored data in its service',
+    title: 'Check that the service sees the restored data',
     when: 'After a dump was loaded and its service has started.',
-    does: 'Runs the `count` command, or else `dump`, in the live service. Fails if it finds less than half of the data that was backed up.',
+    does: "Measures the restored data in the live service, with the volume's `count` command or else its `dump` command. Fails if it finds less than half of the data that was backed up.",
     care: "Changes nothing. After a failure, `status` says 'at risk' until the next restore or backup.",
     printsResult: true,
   },

@@ -151,9 +151,9 @@ export const playbookStepKindDocs: readonly KindDoc[] = [
   },
   {
     kind: 'steps.forget',
-    title: 'Handle a pending `onChange` step that was renamed or deleted',
+    title: 'Transfer or discard a pending `onChange` action',
     when: 'A step with `onChange` was renamed or deleted while it was still pending.',
-    does: 'An earlier run triggered an `onChange` action, such as a restart, but did not complete it. This step hands the action over to the step that now reacts to the same change.',
+    does: 'An `onChange` step, such as a restart, is still due from an earlier run, but has since been renamed or deleted. runbook marks its replacement as due instead: the step that now has the same trigger.',
     care: 'If no such step exists, accept RB0918 to discard the action. A discarded action is not run. Restart the service yourself if it must pick up the change.',
   },
 ]

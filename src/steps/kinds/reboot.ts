@@ -58,7 +58,8 @@ mkdir -p "${REBOOT_MARKER_FOLDER}/$1" && echo "$2" >"${REBOOT_MARKER_FOLDER}/$1/
 const REBOOT_SCRIPT_NAME = 'runbook-step-reboot'
 
 function draftRebootStep({ withinSeconds }: RebootSpec, { host, trigger }: HostContext): StepDraft {
-  if (trigger === undefined) throw new Error('internal error: a reboot step has no trigger name')
+  if (trigger === undefined)
+    throw new Error("internal error: a reboot step has no name for its 'reboot is due' marker")
   const { markerName: marker, hasOnChange } = trigger
   const isUp = { fact: systemUpFact.name, host, is: { up: true } }
   const hasRebooted = [markerAbsentCheck(host, marker), isUp]

@@ -8,7 +8,7 @@ import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
  */
 export const showKind: StepKind<ShowSpec> = {
   title: 'Print a message',
-  does: 'Prints a message for each host, in every run. It may contain facts and registered outputs, but no secret.',
+  does: 'Prints a message for each host, in every run. It may contain values read from the host (`facts`) and the output of earlier steps (`register`), but no secret.',
   care: 'Changes nothing.',
   draft: ({ message }, { read }, keyPath) => ({
     goal: [],

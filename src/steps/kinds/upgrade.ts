@@ -152,11 +152,11 @@ export function listUpgradeWarnings(
     answer.skipped && {
       code: 'RB1275',
       message: `upgrades from ${answer.skipped.join(', ') || 'one source'} are left out: the package manager skips a source that it cannot read`,
-      help: 'repair or remove the source',
+      help: 'repair or remove the package repository that cannot be read',
     },
     answer.locked && {
       code: 'RB1275',
-      message: 'Amazon Linux is locked to one release, so dnf sees no later fix',
+      message: 'Amazon Linux is locked to one release, so dnf finds no updates from later releases',
       help: "write 'latest' into /etc/dnf/vars/releasever",
     },
     answer.restarts &&

@@ -91,7 +91,9 @@ export function parseJson(text: string): unknown {
 /** Rounds as Jinja's `round` does: up, down, or to the nearest number, and in a tie to the even one. */
 export function roundNumber(value: unknown, precision: bigint, method: string): unknown {
   if (getTypeNameOfValue(value) !== 'number' || precision < 0n || !/^(common|ceil|floor)$/.test(method))
-    throw new Error(`cannot round ${printValue(value)} to ${precision} digits by '${method}'`)
+    throw new Error(
+      `round(${printValue(value)}, ${precision}, '${method}') is invalid: it takes a number, 0 or more digits, and 'common', 'ceil' or 'floor'`,
+    )
   const [number, digits] = [Number(value), Number(precision)]
   const scale = 10 ** digits
   if (method === 'ceil' || method === 'floor') return Math[method](number * scale) / scale

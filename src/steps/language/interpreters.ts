@@ -80,6 +80,7 @@ export function hasStepTools(): boolean {
 
 export function getLoadedInterpreter<Name extends keyof StepTools>(name: Name): StepTools[Name] {
   const tool = loaded?.[name]
-  if (tool === undefined) throw new Error(`the interpreter ${name} has not been loaded`)
+  if (tool === undefined)
+    throw new Error(`internal error: the interpreter ${name} was used before it was loaded`)
   return tool
 }

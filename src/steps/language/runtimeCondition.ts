@@ -62,7 +62,7 @@ const leaveUnknown: ReadSecret = reference => new DeferredValue(reference)
 
 function requireMember(value: Json, name: string): Json {
   const member = Array.isArray(value) ? (value as readonly Json[])[Number(name)] : getProperty(value, name)
-  if (member === undefined) throw new Error(`the JSON of a fact has no field '${name}'`)
+  if (member === undefined) throw new Error(`the JSON read from the host has no field '${name}'`)
   return member
 }
 
@@ -129,7 +129,7 @@ export function evaluateDeferred({ when, seen: inputs }: DeferredCondition): unk
   const scope = { ...emptyScope, ...inputs } as unknown as Scope
   const { result, doubts } = watchDoubts(() => getUntypedLanguage().withItemVariable.evaluate(when, scope))
   if (doubts.some(({ about }) => about === 'comparedSecret'))
-    throw new Error(`'${when}' compares a secret that has not been read`)
+    throw new Error(`the expression '${when}' compares a secret, whose value is not available here`)
   return result
 }
 

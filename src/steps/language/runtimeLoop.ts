@@ -52,7 +52,8 @@ export const itemsFact: Fact = {
 
 function evaluateItems(expression: DeferredCondition, filter: DeferredCondition | undefined): Json {
   const list = fromCel(withLargeIntegersAsText(evaluateDeferred(expression)), expression.when, []) as Json
-  if (typeof list !== 'object' || list === null) throw new Error('the result is neither a list nor a map')
+  if (typeof list !== 'object' || list === null)
+    throw new Error('the value to loop over is neither a list nor a map')
   visitNestedObjects(list, object => {
     if (object instanceof DeferredValue)
       throw new Error('the items contain a secret, which must not be stored in the journal')

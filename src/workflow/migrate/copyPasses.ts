@@ -24,7 +24,7 @@ const PROGRESS_INTERVAL_MS = 30_000
 const REDRAW_MS = 200
 const NO_IMAGES_FAILURE = {
   message: 'no image was found to copy',
-  help: "check --except, and the source registry's storage",
+  help: "check that --except does not exclude every image, and that the source registry's storage is not empty",
 }
 
 export interface CopyArgs {

@@ -309,7 +309,7 @@ async function planMembers(
   const groupChanges = Object.entries(groups).flatMap(([dn, role]) => {
     const name = `the group ${dn}`
     if (!directory.isLdap)
-      return [{ title: `add ${name} as ${role}, or its members; Harbor does not use LDAP` }]
+      return [{ title: `add ${name} or its members as ${role}, because this Harbor does not use LDAP` }]
     return planMembership(harbor, project, {
       name,
       role,

@@ -26,7 +26,7 @@ export function addSafetyFindings<S extends Pick<Observation, 'plan' | 'facts' |
       severity: 'error',
       path: [],
       message: `step ${step} would leave ${nameQuorums([quorum.name])} without a quorum: only ${up} of ${members} members would be up`,
-      help: `first repair the cluster member that is down, or start the one that an earlier step stops. To proceed anyway, accept ${MAJORITY_LOSS_CODE} in the playbook and give your reason`,
+      help: `first repair the cluster member that is down. If an earlier step stops it, add a step that starts it again. To proceed anyway, accept ${MAJORITY_LOSS_CODE} with a reason, under the playbook's \`accept\` key`,
     })),
   )
   const backupFindings = needsBackup ? checkBackupRequired(topology, reduced.plan, reduced.facts) : []

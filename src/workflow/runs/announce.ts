@@ -78,7 +78,7 @@ async function send(notice: Notice, target: TargetSettings, { path }: Playbook, 
   const senders = await openTargets(target, options, { env: io.env, err, cwd: dirname(path) })
   // sendmail has no timeout of its own, and the timeout for a mail server applies to each reply, not to the whole exchange.
   const { promise: timeout, reject } = Promise.withResolvers<never>()
-  const timer = setTimeout(() => reject(new Error('the mail was not accepted in time')), TIMEOUT_MS + 1000)
+  const timer = setTimeout(() => reject(new Error('sending the mail timed out')), TIMEOUT_MS + 1000)
   await Promise.race([...senders.values().map(one => one(notice)), timeout]).finally(() =>
     clearTimeout(timer),
   )

@@ -49,7 +49,9 @@ export async function confirmFetchedWork(run: StoredRun, steps: Work, isConfirme
   if (from === undefined) return
   const lines = describeCommandsForReview(run, steps).map(line => `  ${escapeToOneLine(line)}\n`)
   io.err(lines.join(''))
-  io.err(`These commands come from the copy of run ${run.at.id} on ${from}, not from the playbook.\n`)
+  io.err(
+    `The commands above were not read from your playbook: host ${from} had saved them for run ${run.at.id}.\n`,
+  )
   if (isConfirmed || !io.interactive) return
   if (!/^y(es)?$/i.test((await io.question('Run them? [y/N] ')).trim()))
     throw new CommandError('unanswered', 'the commands were not confirmed; nothing was changed')

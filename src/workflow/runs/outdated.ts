@@ -203,7 +203,10 @@ export function findRepeatedEnding(
   // A step was held back to protect the quorum, because a cluster member is down.
   // This plan does not repair that member, so another resume would stop at the same step.
   if (outcome === 'stopped' && wasResumed && held[0])
-    return { why: `${held[0].step} was held back again to keep a quorum`, isPlanAtFault: true }
+    return {
+      why: `step ${held[0].step} still cannot start without breaking a cluster's quorum`,
+      isPlanAtFault: true,
+    }
   if (outcome !== 'failed') return undefined
   const isApplyOrColdStart = by === undefined || (by.verb === 'recover' && by.recipe === powerCut.name)
   const isBuiltInWait = (step: Step): boolean => isWaitOnlyStep(step) && !isPlaybookAction(step)
@@ -212,25 +215,40 @@ export function findRepeatedEnding(
     const { failure, attempt = 0 } = steps.get(step.id) ?? {}
     const archive = failure?.why === 'interrupted' ? failure.archive : undefined
     if (archive === 'corrupt' || (archive === 'unread' && attempt > 1))
-      return { why: `${step.id} would only check the same file again`, isPlanAtFault: by?.verb !== 'restore' }
+      return {
+        why: `step ${step.id} would only check the same damaged or unreadable backup file again`,
+        isPlanAtFault: by?.verb !== 'restore',
+      }
     if (failure?.why === 'exit' && wouldAssertFailAgain(step, cleanup?.repeat))
-      return { why: `${step.id} would check the same values again`, isPlanAtFault: true }
+      return {
+        why: `the assertion in step ${step.id} would fail again on the same values`,
+        isPlanAtFault: true,
+      }
     // The error asks the user to point `backup.spool` at a larger disk.
     // The old path is stored in the plan, so a resume would ignore that edit.
     if (failure?.why === 'exit' && failure.lastLines.at(-1)?.endsWith('backup.spool'))
-      return { why: `${step.id} would use the same backup.spool folder again`, isPlanAtFault: true }
+      return {
+        why: `step ${step.id} would ignore a change to \`backup.spool\`, and use the folder that failed`,
+        isPlanAtFault: true,
+      }
     if (failure?.why === 'exit' && isCommandOp(step.run[failure.op]))
-      return { why: `${step.id} can repeat its failed command only in a new run`, isPlanAtFault: true }
+      return {
+        why: `the command of step ${step.id} failed, and only a new run can retry it`,
+        isPlanAtFault: true,
+      }
     if (failure?.why === 'goal-not-met' && isApplyOrColdStart && isBuiltInWait(step))
       return { why: `${step.id} timed out while waiting`, isPlanAtFault: false }
     // The swarm manager accepted its unlock key but has not rejoined, so unlocking it again will not help.
     // Only the other managers can tell why: for example, they may have removed it from the swarm.
     if (failure?.why === 'goal-not-met' && ['docker.unlock', 'docker.awake'].includes(step.kind))
-      return { why: `${step.id} has not brought its manager back`, isPlanAtFault: false }
+      return { why: `the swarm manager did not rejoin the swarm after step ${step.id}`, isPlanAtFault: false }
     if (failure?.why === 'exit' && step.kind === 'volume.start' && attempt > 1)
       return { why: `${step.id} would only start the same failing service again`, isPlanAtFault: false }
     if (failure?.why === 'diverged' && replacedRunIds && !hasChanged)
-      return { why: `${step.id} could not begin, even in a new plan`, isPlanAtFault: false }
+      return {
+        why: `the preconditions of step ${step.id} were not met, even after replanning`,
+        isPlanAtFault: false,
+      }
   }
   return undefined
 }

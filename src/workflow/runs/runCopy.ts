@@ -22,7 +22,8 @@ export async function downloadRun(
 ): Promise<RunCopy | undefined> {
   const download = async (part: string): Promise<Buffer | undefined> => {
     const content = await downloadRunFile(host, `${id}/${part}.kept`, sessions)
-    if (content?.length === 0) throw new Error(`its ${part} is empty, as after a loss of power`)
+    if (content?.length === 0)
+      throw new Error(`its ${part} file is empty, perhaps because the host lost power`)
     return content
   }
   const [plan, run, journal] = [await download('plan'), await download('run'), await download('journal')]

@@ -31,8 +31,8 @@ interface Message {
 
 export const SERVER_ENDED = {
   exit: 'unreachable',
-  message: "the sandbox's server has ended",
-  help: 'repeat the command, or resume the run; that starts another server',
+  message: "the sandbox's server, which simulates the hosts, has exited",
+  help: "repeat the command, or resume the run: either restarts the sandbox's server",
 } as const
 
 /** Answers the calls that arrive on a socket, and returns the function for calling its other end. */

@@ -121,7 +121,7 @@ export async function createSandboxHosts(
   addMachines(hosts, playbook.topology)
   writeState(folder, 'hosts', hosts)
   writeState(folder, 'settings', { playbook: file, inventory: playbook.topology.inventory, isUp: true })
-  if (madeUp.length > 0) io.err(`made up for the sandbox: ${madeUp.join(', ')}\n`)
+  if (madeUp.length > 0) io.err(`created dummy files for the sandbox: ${madeUp.join(', ')}\n`)
 }
 
 function addRecordOfApplyToHosts({ hosts }: Simulation, { topology, cluster }: ValidPlaybook, io: Io): void {

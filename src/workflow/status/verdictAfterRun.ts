@@ -34,7 +34,8 @@ export async function readVerdictInTime(
   const { promise: givenUp, resolve } = Promise.withResolvers<undefined>()
   const giveUp = () => resolve(undefined)
   using _interrupt = handleInterrupts(giveUp, giveUp)
-  const announce = () => io.terminal && io.err('checking whether clients are served; Ctrl-C skips this\n')
+  const announce = () =>
+    io.terminal && io.err('checking that the cluster serves its clients; Ctrl-C skips this check\n')
   using _notice = setTimeout(announce, NOTICE_AFTER_MS)
   using _limit = setTimeout(giveUp, GIVE_UP_AFTER_MS)
   // Ignore errors, so that they do not hide the run's summary. A later `runbook status` shows them.

@@ -79,7 +79,12 @@ beforeAll(async () => {
   mkdirSync(join(top, 'bin'))
   writeFileSync(join(top, 'bin/vault'), `#!/bin/sh\ntouch ${vaultMark}; echo secret\n`, { mode: 0o755 })
   writeFileSync(join(top, 'site.yml'), writePlaybook())
-  await expectExit('sandbox up site.yml', 0, 'made up for the sandbox: tls/ca.pem, tls/cert.pem', top)
+  await expectExit(
+    'sandbox up site.yml',
+    0,
+    'created dummy files for the sandbox: tls/ca.pem, tls/cert.pem',
+    top,
+  )
 })
 
 afterAll(async () => {

@@ -463,10 +463,10 @@ steps:
       return { plan: { ...plan, steps }, run }
     })
     const declined = await site.typeLine('runbook resume --from-host e1 site.yml', 'n')
-    expect(declined.text).toMatch(/e1, e2: echo zzmark .*come from the copy of run \S+ on e1.*not confirmed/)
+    expect(declined.text).toMatch(/e1, e2: echo zzmark .*host e1 had saved them for run \S+.*not confirmed/)
     expect(listMarked(site.sent)).toEqual([])
     expect((await site.typeLine('runbook resume', 'n')).text).toContain('not confirmed')
-    expect((await site.typeLine('runbook resume --edited', 'n')).text).toContain('come from the copy')
+    expect((await site.typeLine('runbook resume --edited', 'n')).text).toContain('had saved them for run')
     expect(await site.typeLine('runbook resume --yes', 'n')).toMatchObject({ code: 0 })
     expect(listMarked(site.sent)).not.toEqual([])
   })
@@ -481,7 +481,7 @@ steps:
       }
     }
     const { code, text } = await site.typeLine('runbook resume --from-host e1 site.yml --yes')
-    expect([code, text]).toEqual([12, expect.stringContaining('run-started event is for plan')])
+    expect([code, text]).toEqual([12, expect.stringContaining('journal belongs to plan')])
     expect((await site.type('status')).text).toMatch(/copy of run \S+ on e1 is damaged/)
   })
 

@@ -25,7 +25,7 @@ const s = (...happenings: readonly UntimedEvent[]): StepRun | undefined => after
 
 describe('an order that cannot be', () => {
   it.each<[string, readonly UntimedEvent[], string]>([
-    ['another plan', [{ ...begin, plan: 'other' }], 'is for plan other'],
+    ['another plan', [{ ...begin, plan: 'other' }], 'belongs to plan other'],
     [
       'a step the plan does not have',
       [begin, { kind: 'step-started', step: 'x', attempt: 1 }],

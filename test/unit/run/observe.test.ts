@@ -156,7 +156,7 @@ describe('observe', () => {
   it('throws for a question that hangs on another fact, which hangs on one itself', async () => {
     const hanging: Fact = { ...member, probe: () => ({ argv: ['web', { fact: ref('a'), pick: 'x' }] }) }
     await expect(observe({ a: scripted() }, [ref('a')], new Map([[hanging.name, hanging]]))).rejects.toThrow(
-      'must not depend on the result of another query',
+      'a query to a host depends on the result of another query',
     )
   })
 })

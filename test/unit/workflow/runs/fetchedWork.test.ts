@@ -19,7 +19,7 @@ it.each([
     (error: unknown) => (error as { exit: string }).exit,
   )
   expect(outcome).toBe(wanted)
-  expect(screen.err).toMatch(/--set tag=2\n {2}m1: reboot\n.* copy of run 1 on m2/)
+  expect(screen.err).toMatch(/--set tag=2\n {2}m1: reboot\n.* host m2 had saved them for run 1/)
 })
 
 it.each([
