@@ -74,7 +74,8 @@ export function judgeRun(evidence: RunEvidence): RunState {
   if (cause && why !== undefined && isNewPlanAccepted !== false)
     return { is: 'outdated', cause, why, ...(evidence.hasWorkToKeep && { hasWorkToKeep: true }) }
   if (hosts.length > 0) return waiting
-  if (why !== undefined) return { is: 'toAbandon', why: `${why}; a new plan for it would be refused` }
+  if (why !== undefined)
+    return { is: 'toAbandon', why: `${why}, and runbook would refuse a new plan for this run` }
   return { is: 'resumable', why: 'it can continue where it stopped' }
 }
 

@@ -84,7 +84,7 @@ export async function buildPhasePlan(
     planFromHosts(playbook, phase, subject, command, connection, io)
   if (phase.kind === 'backup') return planWith('the backup', buildBackupCommand(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
-    throw new Error(`the phase ${phase.id} has no plan`)
+    throw new Error(`internal error: drill phase ${phase.id} is of a kind that cannot be planned`)
   const { recipe, hosts: lost } = phase
   const planRecovery = async (command: Command): Promise<PhasePlan> =>
     withSplitBrainPrevented(await planWith(`the recipe ${recipe}`, command), playbook, connection)

@@ -34,7 +34,8 @@ export function fillConstants(script: string, constants: Constants = {}): string
   return script.replaceAll(PLACEHOLDER, (placeholder, name: string, key: string) => {
     const constant = constants[name]
     const value = typeof constant === 'object' ? constant[key] : constant
-    if (value === undefined) throw new Error(`a script has ${placeholder}: pass ${name} to embedScript`)
+    if (value === undefined)
+      throw new Error(`internal error: no value was given for the script placeholder ${placeholder}`)
     return String(value)
   })
 }

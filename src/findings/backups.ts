@@ -53,8 +53,8 @@ export const backupsDocs = {
   RB0553: {
     severity: 'error',
     title: 'The only backup that contains the lost data is damaged',
-    why: 'The only backup that contains the lost data is damaged. `backup verify` or `restore` found that one of its files is missing, truncated or changed. runbook ignores a damaged backup when it looks for a recent backup, and when it counts the backups to `keep`. The damage is recorded in the backup store, where `runbook backup list FILE` shows it. A dry run records nothing. A wrong key or a broken connection does not count as damage.',
-    fix: 'Replace the damaged file from another copy of the backup store. Then run `runbook backup verify FILE --backup NAME`, which clears the record of the damage. A volume or service whose own file is intact can still be restored, with `--volume` or `--service`. To continue without the data, accept the error that blocks `apply`.',
+    why: 'Data was lost, and the only backup that contains it is damaged. `runbook backup verify` or `runbook restore` found that a file of this backup is missing, truncated or changed.',
+    fix: 'Replace the damaged file from another copy of the backup store. Then run `runbook backup verify FILE --backup NAME`, which clears the record of the damage. A volume or service whose own file is intact can still be restored, with `--volume` or `--service`. To continue without the data, accept the error that blocks `apply`. `runbook backup list FILE` shows which backups are recorded as damaged. They count neither as a recent backup nor towards `keep`. A dry run, a wrong key or a broken connection never marks a backup as damaged.',
   },
   RB0869: {
     severity: 'error',
@@ -81,7 +81,7 @@ export const backupsDocs = {
   },
   RB1122: {
     severity: 'warning',
-    title: 'Images were lost, and this plan does not bring them back',
+    title: 'The registry has lost images, and this plan does not restore them',
     why: "The registry has lost images, and this plan does not bring them back. Either runbook's test images are gone from the storage, a backup found images missing, or a recovery ended with missing tags. The loss is recorded on the registry's hosts, so runbook still reports it after this run and after new pushes.",
     fix: '`runbook status FILE` says whether the images are still missing, and how to bring them back.',
   },
@@ -89,13 +89,13 @@ export const backupsDocs = {
     severity: 'error',
     title: 'The registry has lost images',
     acceptable: true,
-    why: "The registry has lost images. Either some tags have missing manifests or layers, the storage was wiped, or more than half of the last good backup's tags are gone. Until the images are back or you accept this error, `status` pulls every tag, and every new backup is marked as bad. A bad backup never replaces an older backup, and `restore` uses it only if you name it with --backup. The loss is recorded on the registry's hosts, in /var/lib/runbook/lost-images.NAME.json. `status` does not record broken tags itself; the next backup records them.",
-    fix: 'If the storage is merely unmounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the backup, and the restore keeps newer tags. Otherwise push the images again. If the images are gone for good, accept this error, run `runbook apply FILE`, delete the broken tags, and make a backup. Then delete the `accept` entry, because it would hide the next loss.',
+    why: 'The registry has lost images. Either some tags have missing manifests or layers, the storage was wiped, or more than half of the tags in the last good backup are gone.',
+    fix: "If the storage is merely unmounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the backup, and the restore keeps newer tags. Otherwise push the images again. If the images are gone for good, accept this error, run `runbook apply FILE`, delete the broken tags, and make a backup. Then delete the `accept` entry, because it would hide the next loss. Until the images are back or you accept this error, `status` pulls every tag, and every new backup is marked as bad. A bad backup never replaces an older one, and `restore` uses it only if you name it with --backup. The loss is recorded on the registry's hosts, in /var/lib/runbook/lost-images.NAME.json. Broken tags are recorded there by the next backup, not by `status`.",
   },
   RB1124: {
     severity: 'note',
     title: 'runbook could not check whether your images are still in the registry',
-    why: "runbook could not check whether the registry has lost images. The check lists the repositories, and pulls some of their tags with the playbook's login. The check fails if the registry does not list its repositories in time. It also fails if the registry is empty, and runbook cannot read the backup store to see whether it ever had images. After a failed check, a new backup does not cause older backups to be deleted. The exception is a check that failed just because it had no password, or no permission to list tags.",
-    fix: "If the registry uses a token server, give the playbook's account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises.",
+    why: "runbook could not check whether the registry has lost images. For this check, it must list the repositories in time, and pull some of their tags with the playbook's login. If the registry is empty, runbook must also read the backup store to see whether it ever had images.",
+    fix: "If the registry uses a token server, give the playbook's account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises. While the check fails, runbook deletes no old backups, unless the check only lacks a password or the permission to list tags.",
   },
 } satisfies FindingDocs

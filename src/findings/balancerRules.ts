@@ -45,7 +45,7 @@ export const balancerRulesDocs = {
   },
   RB0606: {
     severity: 'error',
-    title: 'The external URL uses a different port than the DTR replica',
+    title: "DTR's external URL uses a different port than the DTR replica",
     why: '`dtr.externalUrl` has a different port than the DTR replica, so the installation would hang. Without a load balancer, that URL must point directly to the replica.',
     fix: "Make the port in `dtr.externalUrl` and the replica's `httpsPort` match.",
     acceptable: true,
@@ -87,8 +87,8 @@ export const balancerRulesDocs = {
   },
   RB0614: {
     severity: 'error',
-    title: 'A command for the external load balancer does not name the server',
-    why: 'A command for the external load balancer does not say which server it applies to. runbook runs the command once for each server, so it must contain the placeholder {host} or {address}. If the load balancer serves both UCP and DTR, the command must also contain {product}.',
+    title: 'An external load balancer command lacks a placeholder such as {host}',
+    why: 'A command for the external load balancer lacks a placeholder. runbook runs the `add` and `remove` commands once for each backend server, so they must contain {host} or {address}. If the load balancer serves several products, such as UCP and DTR, every command must also contain {product}.',
     fix: 'Add the missing placeholder to the command: {host} or {address}, and if needed {product}.',
   },
   RB0615: {
@@ -100,7 +100,7 @@ export const balancerRulesDocs = {
   },
   RB0616: {
     severity: 'warning',
-    title: 'The load balancer serves a product that is not in the playbook',
+    title: 'The load balancer serves UCP or DTR, which is not in the playbook',
     why: 'The `loadBalancer` section has an entry for UCP or DTR, but the playbook does not install that product. The load balancer would listen on a port with no server behind it.',
     fix: "Delete the product's entry under `loadBalancer`, or add the product to the playbook.",
   },

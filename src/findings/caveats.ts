@@ -7,8 +7,8 @@ export const caveatDocs = {
     blocks: ['apply'],
     isRisk: true,
     title: 'Output from a host could be executed as shell code',
-    why: "A step uses a host's output (a value from `facts`) in a place where it could run as shell code. runbook normally quotes such a value in a `shell` script, so that it stays one word. Quoting is impossible in text that a second program runs (`sh -c`, `su -c`, `ssh`, `eval`, `python -c`), in a here-document, and between backticks. It is also impossible after an expression has combined the value with other text. In those places, runbook refuses a value with a space, quote or semicolon, because it would change the command. A value that is not known until the run cannot be checked in advance, so it is never allowed in those places. Nor may it be used as a program name, or as the `stdin` of a shell.",
-    fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: pass the value as an argument of the script, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`. To insert a list as separate words, write `${{ facts.files.map(name, quote(name)).join(" ") }}`.',
+    why: 'A step inserts the output of a command on a host (a value from `facts`) into a script, in a place where runbook cannot quote it. A space, quote or semicolon in that output would change what the script runs. runbook therefore refuses the step if the value has such a character, or is not known before the run.',
+    fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: pass the value as an argument of the script, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`. To insert a list as separate words, write `${{ facts.files.map(name, quote(name)).join(" ") }}`. runbook cannot quote a value in a here-document, between backticks, in text that a second program runs (`sh -c`, `su -c`, `ssh`, `eval`, `python -c`), or after an expression has combined it with other text. A value that is not known before the run also cannot be a program name, or the `stdin` of a shell.',
     acceptable: true,
   },
   RB0115: {
@@ -26,8 +26,8 @@ export const caveatDocs = {
     isRisk: true,
     acceptable: true,
     title: 'A pending `onChange` step was renamed or deleted before it could run',
-    why: 'A pending `onChange` step, such as a restart, was renamed or deleted before it could run. An earlier run triggered the step, but ended before running it. runbook cannot tell which step has replaced it, because the playbook now has either no step or several steps with that trigger.',
-    fix: 'Give the step its old name back for one `apply`. Or do its work yourself and accept this error; the next `apply` then discards the action.',
+    why: 'An earlier run triggered an `onChange` step, such as a restart, but ended before running it. That step has since been renamed or deleted in the playbook, so runbook does not know what to run in its place.',
+    fix: 'Give the step its old name back for one `apply`. Or do its work yourself and accept this error; the next `apply` then discards the action. runbook recognizes a renamed step by itself if exactly one step has the same trigger.',
   },
   RB0973: {
     severity: 'error',
@@ -58,7 +58,7 @@ export const caveatDocs = {
   RB1271: {
     severity: 'warning',
     acceptable: true,
-    title: 'Writing a secret makes an existing file unreadable to other users',
+    title: 'A step writes a secret into a file, so only its owner can still read it',
     why: 'A step writes a secret into a world-readable file, and does not set `mode`. runbook therefore makes the file readable only by its owner. A service that runs as another user can then no longer read the file.',
     fix: "Set `owner` to the service's user. Or set `group` to the service's group, and add `mode: '0640'`.",
   },
@@ -125,8 +125,8 @@ export const caveatDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A package upgrade skips some packages',
-    why: 'A package `upgrade` skips some packages, so security fixes may be missing afterwards. Docker Engine and containerd are skipped because upgrading them restarts containers. A security fix cannot be installed if its package is held, pinned or excluded, or if it would remove another package. zypper lists further fixes only after it has upgraded itself. Amazon Linux 2023 lists no fixes while it is locked to one release. An unreadable package source is skipped if the package manager allows that. This is only a note if runbook knows of no security fix for the skipped packages.',
-    fix: 'To upgrade Docker Engine, raise `docker.version`, or name its packages in a step with `state: latest`. If a package is held, remove the hold. If zypper has upgraded itself, apply again.',
+    why: 'A step that upgrades packages skips some of them, so the host may still lack security fixes afterwards. Docker Engine and containerd are skipped because upgrading them restarts containers. Other packages are skipped if they are held, pinned or excluded, or if their upgrade would remove another package.',
+    fix: 'To upgrade Docker Engine, raise `docker.version`, or name its packages in a step with `state: latest`. If a package is held, remove the hold. If zypper has upgraded itself, apply again: only then does it list further fixes. Amazon Linux 2023 lists no fixes while it is locked to one release. An unreadable package source is skipped too, if the package manager allows that. This warning is only a note if runbook knows of no security fix for the skipped packages.',
   },
   RB1276: {
     severity: 'note',

@@ -50,7 +50,7 @@ export const clusterRulesDocs = {
   },
   RB0325: {
     severity: 'warning',
-    title: 'Either UCP or the registry is not highly available',
+    title: 'Only one of UCP and the registry is highly available',
     why: 'UCP is highly available but the registry is not, or vice versa, so a single host failure can still cause an outage. The smallest layout that survives the loss of any host has 3 dedicated managers and 3 dedicated registry workers.',
     fix: 'Use three managers and three registry replicas, or accept this warning with a reason.',
     acceptable: true,
@@ -197,9 +197,9 @@ export const clusterRulesDocs = {
   RB0408: {
     means: 'tooOldForEngine',
     severity: 'warning',
-    title: 'DTR or UCP is too old for the API of Docker Engine',
-    why: 'DTR or UCP is too old for the API of this Docker Engine version. Docker Engine 29 refuses clients below API version 1.40. The DTR 2.9 installer uses API version 1.24 and fails at startup; runbook assumes that older installers do too. Without that installer, runbook cannot install, back up, restore or reconfigure DTR, nor add, remove or repair a replica. Because of API changes, the vendor also requires UCP 3.8.11 before you move to the newer engines. An engine cannot be downgraded, so `apply` refuses an upgrade or installation that would end in an incompatible combination. If the cluster already runs such a combination, no command is refused. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
-    fix: 'Raise `dtr.version` to 2.10 and `ucp.version` to 3.8.11 or later, together with `docker.version`: `apply` then upgrades them before the engines. Or stay on Engine 25. If the cluster already runs the incompatible versions, let the engines accept old clients as `runbook explain RB1404` describes, make a backup, and then upgrade. If your engines have that setting, you can accept RB0408.',
+    title: 'DTR or UCP is too old for this Docker Engine version',
+    why: 'DTR or UCP is too old for this Docker Engine version. On Engine 29, the installer of DTR 2.9 fails, so runbook cannot install, back up, restore or reconfigure DTR, nor add, remove or repair a replica. The vendor also requires UCP 3.8.11 or later for the newer engines.',
+    fix: 'Raise `dtr.version` to 2.10 and `ucp.version` to 3.8.11 or later, together with `docker.version`: `apply` then upgrades them before the engines. Or stay on Engine 25. If the cluster already runs the incompatible versions, let the engines accept old clients as `runbook explain RB1404` describes, make a backup, and then upgrade. If your engines have that setting, you can accept RB0408. Engine 29 requires API version 1.40, and the DTR 2.9 installer uses 1.24; runbook assumes that older installers do too. An engine cannot be downgraded, so `apply` refuses to install or upgrade to incompatible versions. If the cluster already runs them, no command is refused. `validate` and `plan --offline` cannot see the cluster, so they only warn.',
     acceptable: true,
     sources: [
       'https://docs.mirantis.com/mcr/29/ref-arch/engine-api-and-clients.html',

@@ -71,7 +71,8 @@ class ResponseBody {
   }
 
   destroy(): void {
-    if (this.outcome === undefined) this.controller.abort(new Error('the response is no longer needed'))
+    if (this.outcome === undefined)
+      this.controller.abort(new Error('runbook cancelled the HTTP request before the response was complete'))
   }
 }
 

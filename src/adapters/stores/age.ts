@@ -123,7 +123,8 @@ async function generateAgeHeaderAndKeyForStreaming(recipients: readonly string[]
     },
   })
   const headerAndEmptyPayload = await encrypter.encrypt('')
-  if (fileKey === undefined) throw new Error('the age library did not generate a file key')
+  if (fileKey === undefined)
+    throw new Error('internal error: the encryption library (age) did not generate a key for the file')
   const emptyPayloadBytes = NONCE_BYTES + TAG_BYTES
   return { header: headerAndEmptyPayload.subarray(0, -emptyPayloadBytes), fileKey }
 }

@@ -64,7 +64,9 @@ export async function ciReview(args: PipelineArgs & ForgeFlags, jobIo: Io): Prom
     () => true,
     (problem: unknown) => {
       if (!(problem instanceof NotAllowed)) throw problem
-      io.err(`no status check could be posted, so the exit code gives the result: ${problem.message}\n`)
+      io.err(
+        `could not post a status check to the pull request, so only this job's exit code shows whether the review passed: ${problem.message}\n`,
+      )
       return false
     },
   )

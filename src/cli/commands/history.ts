@@ -126,7 +126,7 @@ async function printAuditHistory(
   }
   const lines = [...hostsByLine].map(([line, hosts]) => ({ auditEntry: parseAuditLine(line), hosts }))
   lines.sort((a, b) => Number(a.auditEntry.at > b.auditEntry.at) - Number(a.auditEntry.at < b.auditEntry.at))
-  if (lines.length === 0 && unreachableCount === 0) io.err('the hosts have recorded no runs\n')
+  if (lines.length === 0 && unreachableCount === 0) io.err('the audit logs on the hosts list no runs\n')
   for (const { auditEntry, hosts } of lines)
     io.out(json ? `${JSON.stringify({ ...auditEntry, hosts })}\n` : formatAuditEntry(auditEntry, hosts))
   return unreachableCount > 0 ? exits.unreachable : exits.ok

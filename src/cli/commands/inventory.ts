@@ -55,7 +55,9 @@ async function describeHost(
 ): Promise<InventoryHost> {
   const config = await readHostSshConfig({ ...host, sudo }, options).catch((error: unknown) => {
     if (!(error instanceof Unreachable)) throw error
-    io.err(`warning: ${escapeForDisplay(error.message)}; only the playbook's values are printed\n`)
+    io.err(
+      `warning: ${escapeForDisplay(error.message)}; this host is printed with only the SSH settings from the playbook\n`,
+    )
     return undefined
   })
   const unset = options.open?.[host.name] ?? []

@@ -108,7 +108,7 @@ async function showPlan(typed: PlanArgs, io: Io): Promise<number> {
   // The final steps of a plan only test that services respond. They change nothing, so they do not count as work.
   const hasWork = pending.some(({ kind }) => kind !== 'service.answer' && kind !== 'stack.answer')
   for (const { title } of hasWork ? [] : listStepsKnownToBeDue(observation))
-    io.err(`warning: a client is not served, so this check would fail: ${title}\n`)
+    io.err(`warning: a service does not answer its clients, so this check would fail: ${title}\n`)
   const next =
     !hasWork || report.unseen ? { verb: 'status', file: args.file } : suggestCommandAfterPlan(args, saved)
   io.err(`next: ${formatCommand(next)}\n`)

@@ -52,7 +52,9 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
       io.err(`${describeChangeStage(updatedChange)}\n`)
       return exits.ok
     }
-    io.err('no worker has registered the approval yet; start a worker with runbook team start\n')
+    io.err(
+      'your approval is saved, but no runbook worker has processed it yet; start one with `runbook team start`\n',
+    )
     return exits.ok
   })
 }

@@ -87,7 +87,7 @@ async function listTargets(
   if (flag !== undefined) return [{ file, inventory: flag }]
   const environments = expandAbstractBaseToRunnablePlaybooks(file, io.cwd)
   if (!environments.includes(file)) {
-    io.err(`${file} is a base playbook, and is checked as a part of ${environments.join(', ')}\n`)
+    io.err(`${file} is checked through the playbooks that extend it: ${environments.join(', ')}\n`)
     const isNamed = (one: string) => named.some(other => resolve(io.cwd, other) === resolve(io.cwd, one))
     const others = environments.filter(one => !isNamed(one))
     return (await Promise.all(others.map(one => listTargets(one, named, flag, io)))).flat()

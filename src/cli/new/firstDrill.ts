@@ -61,7 +61,7 @@ function listScenarios({ dtr, ucp, registry, loadBalancer }: Topology): readonly
     },
     {
       name: 'registry-member-loss',
-      title: 'One member of the registry stops',
+      title: 'The registry stops on one of its hosts',
       hosts: pickLast(registry?.hosts, 2),
       fault: { do: 'stop-service' },
     },

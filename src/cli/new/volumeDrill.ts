@@ -35,7 +35,7 @@ export function findVolumeToLose(topology: Topology) {
         listPublishedPorts(spec),
       )
       const url = `http://${topology.hosts[manager]?.address ?? ''}:${Number.parseInt(published?.port ?? '80', 10)}/`
-      return { title: `${host} is lost, and volume ${name} with it`, host, manager, url }
+      return { title: `Host ${host} and its volume ${name} are lost`, host, manager, url }
     })[0]
 }
 

@@ -34,8 +34,8 @@ const emptyDocument: LocatedNode = { value: null, range: { start: 0, end: 0 } }
 
 const IS_PLAYBOOK = {
   code: 'RB0123',
-  message: 'this is a playbook, and the command needs a drill',
-  help: 'name the drill, or write one with `runbook new drill`',
+  message: 'this file is a playbook, but the command needs a drill file',
+  help: 'pass the path of a drill file, or create one with `runbook new drill`',
 } as const
 
 /** Reads a drill file. Problems are returned as diagnostics, never thrown. */

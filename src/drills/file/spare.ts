@@ -64,7 +64,7 @@ export function resolveSpareDrill(file: DrillFile, spare: Topology): ReturnType<
       { kind: 'read', id: 'read', title: 'Verify the newest backup' },
       { kind: 'claim', id: 'claim', title: 'Reserve the spare hosts' },
       { kind: 'restore', id: 'restore', title: 'Isolate the spare hosts and restore the backup' },
-      { kind: 'compare', id: 'compare', title: 'Compare the copy with the backup' },
+      { kind: 'compare', id: 'compare', title: 'Compare the restored cluster with the backup' },
       ...checks,
       { kind: 'wipe', id: 'wipe', title: 'Wipe the spare hosts' },
     ],

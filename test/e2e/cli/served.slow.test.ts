@@ -74,9 +74,11 @@ it('is down, and fails a release and its rollback, while the client fails', asyn
 
 it('is said by a plan to be unserved only if its request has failed', async () => {
   const site = await openShop()
-  expect(await read(site, 'plan site.yml')).not.toContain('is not served')
+  expect(await read(site, 'plan site.yml')).not.toContain('does not answer its clients')
   editPlaybook(site, "'true'", "'false'")
-  expect(await read(site, 'plan site.yml')).toMatch(/warning: a client is not served.* stack shop/)
+  expect(await read(site, 'plan site.yml')).toMatch(
+    /warning: a service does not answer its clients.* stack shop/,
+  )
 })
 
 it('warns of a disk, and speaks only of tasks without a client', async () => {

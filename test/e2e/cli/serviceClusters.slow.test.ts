@@ -136,10 +136,10 @@ describe('the client of a service', () => {
     const { type, client, edit } = await openSite('')
     edit(playbook)
     await type('apply --yes', 0)
-    expect(await type('plan --detailed-exitcode', 0)).not.toContain('is not served')
+    expect(await type('plan --detailed-exitcode', 0)).not.toContain('does not answer its clients')
     client.refuses = () => true
     expect(await type('plan --detailed-exitcode', 0)).toMatch(
-      /warning: a client is not served.* db .*next: runbook status/,
+      /warning: a service does not answer its clients.* db .*next: runbook status/,
     )
     await type('plan --detailed-exitcode --set size=2', 2)
   })
