@@ -21,8 +21,8 @@ export const customServiceRulesDocs = {
   RB1424: {
     severity: 'warning',
     acceptable: true,
-    title: 'runbook cannot protect the quorum of a service in an included file',
-    why: "runbook cannot protect the quorum of a service that is declared in an included file. runbook must know the service's members before it contacts any host. However, the `when`, `forEach` or `with` of the `uses` step that includes the file depends on values from the hosts (`machine` or `facts`).",
+    title: 'An included file declares a clustered service, but its hosts are not known in advance',
+    why: "An included file declares a clustered service, and runbook cannot keep its restarts from breaking the quorum. To do that, runbook must know the service's hosts before it contacts any host. But the `uses` step that includes the file depends on values read from the hosts: its `when`, `forEach` or `with` refers to `machine` or `facts`.",
     fix: "Select the step's hosts with the `hosts` key instead, or declare the service under `services` in the playbook itself.",
   },
 } as const satisfies FindingDocs
@@ -39,8 +39,8 @@ export const customServiceDocs = {
     blocks: ['apply', 'restore'],
     acceptable: true,
     title: 'The plan would stop a member of a service while another may be unhealthy',
-    why: 'The plan would stop one member of a service while another member may be unhealthy. That other member is running, but its health check fails or does not answer, or it refuses the test client. No step of the plan restarts that member. There are two likely causes. (1) The health command is wrong, so runbook cannot count the healthy members. (2) An earlier run of this change broke that member, and this run would break the next member too.',
-    fix: 'Correct the health command, or repair the member. `--without HOST` leaves one member as it is. If the service is really down, stop its unit on all members: the next `apply` then starts them together.',
+    why: 'The plan would stop a clustered service on one host while it may be unhealthy on another host. It is running on that other host, but fails its health check or a test request, or does not answer. The plan does not restart it there.',
+    fix: 'There are two likely causes. If the health command is wrong, correct it. If an earlier run of this change broke the service on that host, repair it there, because this run would break the next host too. `--without HOST` leaves one member as it is. If the service is really down, stop its unit on all members: the next `apply` then starts them together.',
   },
   RB1425: {
     severity: 'error',
@@ -62,8 +62,8 @@ export const customServiceDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'A service has lost its data, which can be restored from a backup',
-    why: 'A service has lost its data, so `apply` would start it empty. runbook reports this in any of three cases. (1) So many members have lost their systemd unit or their data that the others cannot form a quorum. (2) A restore of the service is unfinished. (3) All members belong to a different cluster than runbook has recorded. A member also counts as empty if its `identity` command no longer prints a cluster id, even if the member is healthy.',
-    fix: 'Run the restore command that the message shows; on new hosts, the service briefly runs without data. Members that still have files may have newer data than the backup. If the service has a `bootstrap` command, you can accept this error for one `apply` to continue from the newest member. To start afresh without the data, accept this error for one `apply`, and after an unfinished restore also delete /var/lib/runbook/restores/NAME on the members.',
+    why: 'A service has lost its data, so `apply` would start it empty. Typically, so many of its hosts have lost their data or the systemd unit that the others cannot form a quorum. An unfinished restore also causes this error.',
+    fix: 'Run the restore command that the message shows; on new hosts, the service briefly runs without data. Members that still have files may have newer data than the backup. If the service has a `bootstrap` command, you can accept this error for one `apply` to continue from the newest member. To start afresh without the data, accept this error for one `apply`, and after an unfinished restore also delete /var/lib/runbook/restores/NAME on the members. The data also counts as lost if all members now belong to a different cluster than at the last `apply`. Even a healthy member counts as empty if its `identity` command no longer prints a cluster id.',
   },
   RB1428: {
     severity: 'error',
@@ -71,8 +71,8 @@ export const customServiceDocs = {
     acceptable: true,
     means: 'notOneCluster',
     title: 'The members of a service have split into separate clusters',
-    why: 'The members of a service have split into separate clusters, and you must choose which cluster to keep. A member that restarts may overwrite its data with that of the other cluster. runbook detects a split when the `identity` command prints different values on different members, or a different value than at the last `apply`. A split also shows when `members.list` has healthy members in separate groups, for example after a manual bootstrap.',
-    fix: 'Save any data that you need from the cluster that you will discard. On its members, stop the systemd unit and move the data away. `apply` then joins them to the remaining cluster. If the remaining cluster is not the one recorded at the last `apply`, accept this error and RB1427 for one `apply`.',
+    why: 'The members of a service have split into separate clusters, and you must choose which cluster to keep. A member that restarts may overwrite its data with that of the other cluster.',
+    fix: 'Save any data that you need from the cluster that you will discard. On its members, stop the systemd unit and move the data away. `apply` then joins them to the remaining cluster. If the remaining cluster is not the one recorded at the last `apply`, accept this error and RB1427 for one `apply`. runbook detects a split when the `identity` command prints different values on different members, or a different value than at the last `apply`. A split also shows when `members.list` has healthy members in separate groups, for example after a manual bootstrap.',
   },
   RB1429: {
     severity: 'warning',
@@ -93,15 +93,15 @@ export const customServiceDocs = {
     blocks: ['restore'],
     acceptable: true,
     title: "runbook cannot block a service's clients while its dump is restored",
-    why: "runbook cannot block a service's clients during a restore, so the restore stops before it loads the dump. A client of a half-restored service reads wrong data, and its writes may be overwritten or break the restore. A restore normally closes the service's TCP ports to all hosts except its members. That is impossible if the systemd units do not listen on a port themselves, as with a container. Closing ports also needs iproute2 and kernel 4.17 or later. Programs on the members' own hosts are never blocked.",
-    fix: 'Stop the clients yourself, accept this error, and restore again. The restore then closes no port. Do the same if `load` reaches the service through another host, such as a load balancer.',
+    why: "The restore stops before it loads a service's dump, because runbook cannot keep clients away from the service meanwhile. Clients would read wrong data, and their writes could be overwritten or break the restore.",
+    fix: "Stop the clients yourself, accept this error, and restore again. The restore then closes no port. Do the same if `load` reaches the service through another host, such as a load balancer. Normally, a restore closes the service's TCP ports to all hosts except those that run the service; programs on those hosts are never blocked. That needs iproute2, kernel 4.17 or later, and systemd units that listen on a port themselves, rather than through a container.",
   },
   RB1431: {
     severity: 'error',
     blocks: ['apply'],
     acceptable: true,
     title: 'A service cannot be started, because one of its members is unreachable',
-    why: "A service cannot be started, because one member does not answer and no other member is known to be healthy. The unreachable member may have the newest data, or already run a cluster. runbook therefore does not run the service's `bootstrap` command on any host. Once one member is healthy, runbook can start the stopped members, and restarts the healthy member last.",
-    fix: "Bring the unreachable host back. If it is gone for good, remove it from the service's hosts; any data that only this host had is then lost.",
+    why: "runbook will not start a clustered service, because one of its hosts is unreachable and no other is known to be healthy. The unreachable host may have the newest data, or already run the cluster. It is therefore not safe to start a new cluster with the service's `bootstrap` command.",
+    fix: "Bring the unreachable host back. If it is gone for good, remove it from the service's hosts; any data that only this host had is then lost. Once one member is healthy, runbook can start the stopped members, and restarts the healthy member last.",
   },
 } as const satisfies HostFindingDocs

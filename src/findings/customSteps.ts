@@ -26,8 +26,8 @@ export const customStepsDocs = {
     severity: 'error',
     means: 'invalidAction',
     title: 'A step has missing or conflicting keys',
-    why: 'A step has a missing key, conflicting keys, or a key in the wrong place. A `command` takes either `argv` or `shell`, a `file` takes either `content` or `source`, and a `waitFor` takes exactly one condition. `register` works only on a single `command` outside a loop, and its name must not be used under `facts`. A secret under `facts` cannot have a `format`. `atOnce`, `last`, `mayFail`, `drain` and `lockstep` belong on a group with `steps`, and `once` belongs on a single step. A service that is `restarted` or `reloaded` needs `onChange`, unless the playbook is a procedure (docs/procedures.md).',
-    fix: 'Add, move or remove the keys that the error message names.',
+    why: 'A step lacks a required key, has two keys that exclude each other, or has a key in the wrong place. For example, a `command` needs either `argv` or `shell`, but not both.',
+    fix: 'Add, move or remove the keys that the error message names. A `file` takes either `content` or `source`, and a `waitFor` takes exactly one condition. `register` works only on a single `command` outside a loop, and its name must not be used under `facts`. A secret under `facts` cannot have a `format`. `atOnce`, `last`, `mayFail`, `drain` and `lockstep` belong on a group with `steps`, and `once` belongs on a single step. A service that is `restarted` or `reloaded` needs `onChange`, unless the playbook is a procedure (docs/procedures.md).',
   },
   RB0904: {
     severity: 'error',
@@ -135,8 +135,8 @@ export const customStepsDocs = {
   RB0921: {
     severity: 'error',
     title: "A step uses a value from the playbook's `facts:` section before it is available",
-    why: "A step uses a value from `facts:` before that value is available. An entry under `facts:` that has the key `after` is read only during the run, once the named step has finished. Earlier steps cannot use its value. Paths and names cannot use it either, because the plan must know them in advance. `startTime()` is also unknown until the run: you can insert it into text, but not compare it or compute with it. A `forEach` loop can iterate over a value that is read during the run. Its `item` then has the same limits as that value, and the loop runs separately on each host. Such loops cannot be nested, be in a group with `retries`, or be under `rescue` or `always`. The loop's steps cannot select their own hosts, use `onChange`, or stop a cluster member.",
-    fix: "Move the step after the step that the `facts:` entry names in `after`. Use the value only in `forEach`, `when`, a command's argv, env and stdin, an `http` request, a file's content, a template's variables or a message. Only `forEach`, `when`, `assert` and messages can compute with the value.",
+    why: "A step uses a value from the playbook's `facts:` section before runbook has read it from the host. An entry with the key `after` is read only during the run, once the step named there has finished. Earlier steps cannot use the value, and neither can paths and names, which the plan must know in advance.",
+    fix: "Move the step after the step that the `facts:` entry names in `after`. Use the value only in `forEach`, `when`, a command's argv, env and stdin, an `http` request, a file's content, a template's variables or a message. Only `forEach`, `when`, `assert` and messages can compute with the value. `startTime()` is also unknown until the run: you can insert it into text, but not compare it or compute with it. A `forEach` loop over a value that is read during the run runs separately on each host, and its `item` has the same limits as that value. Such a loop cannot be nested, be in a group with `retries`, or be under `rescue` or `always`. Its steps cannot select their own hosts, use `onChange`, or stop a cluster member.",
   },
   RB0922: {
     severity: 'note',
@@ -159,7 +159,7 @@ export const customStepsDocs = {
   RB0925: {
     severity: 'error',
     title: "A host has no matching variable file in the playbook's `varsFiles` list",
-    why: "The variable file for this host does not exist. An entry in the playbook's `varsFiles` list names a different file for each host.",
+    why: "The playbook's `varsFiles` list loads a separate variable file for each host, but the file for this host does not exist.",
     fix: 'Write the file, or make the entry a list of names that ends with a default file. The first file that exists is used.',
   },
   RB0930: {
@@ -177,8 +177,8 @@ export const customStepsDocs = {
   RB0932: {
     severity: 'error',
     title: 'The playbook expands to too many steps or too much data',
-    why: `The playbook expands to too many steps or too much data for a plan, which is built in memory. A plan can have ${MAX_STEPS} custom steps, counting each host and loop item separately, with ${MAX_STEPS_MB} MB of commands and file contents in total. One value can have ${MAX_VALUE_MB} MB, and one expression can create or iterate over ${MAX_EXPRESSION_ITEMS} list items. Nested loops multiply the number of steps, and so do repeated nested includes, where each \`uses\` counts as ${STEPS_PER_INCLUDE} steps.`,
-    fix: 'Let one step do the work of many, such as a template or a command with a loop of its own. Send large files with `source`. Or split the playbook.',
+    why: `The playbook expands to too many steps or too much data. A plan can have at most ${MAX_STEPS} custom steps, where a step counts once for each host and loop item. Their commands and file contents can total at most ${MAX_STEPS_MB} MB.`,
+    fix: `Let one step do the work of many, such as a template or a command with a loop of its own. Send large files with \`source\`. Or split the playbook. Nested loops and nested includes multiply the number of steps, and each \`uses\` counts as ${STEPS_PER_INCLUDE} steps. One value is limited to ${MAX_VALUE_MB} MB, and one expression can create or iterate over at most ${MAX_EXPRESSION_ITEMS} list items.`,
   },
   RB0960: {
     severity: 'note',
@@ -210,7 +210,7 @@ export const customStepsDocs = {
   RB0964: {
     severity: 'warning',
     title: "A command in the playbook's `facts:` section returned no result",
-    why: 'A command under `facts:` in the playbook returned no result, so the plan does not list it. The command timed out, the connection was lost, or the snapshot of the hosts was made without it.',
+    why: "A command in the playbook's `facts:` section, which reads a value from a host, returned no result. The command timed out, or the connection was lost. If you plan from a file saved by `runbook inspect`, that file may lack the result.",
     fix: 'Make the command end within 30 seconds, or delete its entry under `facts:`.',
   },
   RB0965: {
@@ -231,8 +231,8 @@ export const customStepsDocs = {
   RB0967: {
     severity: 'error',
     isRisk: true,
-    title: 'A secret is compared outside `when` or `assert`',
-    why: "The playbook compares a secret outside a step's `when` or an `assert`. Other expressions and templates are evaluated during planning, without the values of secrets. The secret would therefore never equal any string.",
+    title: 'An expression compares a secret during planning, when its value is not known',
+    why: "An expression or template compares a secret with another value during planning. runbook does not read secrets while it plans, so the two would never be equal. Secrets can be compared only in a step's `when` condition or in an `assert`.",
     fix: 'Write two steps, and choose between them with `when`. To test only whether a secret is set, use an empty string to mean "no secret", and compare with `""`.',
     acceptable: true,
   },
@@ -240,8 +240,8 @@ export const customStepsDocs = {
     severity: 'error',
     acceptable: true,
     title: 'The plan repeats steps that a failed run had already completed',
-    why: 'The plan repeats steps that the last run had already completed before it failed. Repeating steps can do harm: a second safety copy may overwrite the first, for example. runbook refuses the plan in four cases. (1) A repeated step has `risk: irreversible`. (2) The playbook is a procedure (docs/procedures.md). A procedure gets just a warning if you have since edited a completed step, and no completed step is irreversible. (3) The plan would resend a `POST` or `PATCH` that has no `repeatable: true`. (4) The plan would restart a group that has already run an irreversible step and its cleanup, even if that step failed. With `resume --replan`, cases 1 and 2 are warnings. For a later pull request after a failed `ci apply`, all four cases are warnings. Closing the failed run with `repair` does not lift the refusal.',
-    fix: 'Run `runbook resume --edited` to continue at the failed step with the playbook as it is now. If you mean to start again, run `runbook abandon` first. On another machine, add `--from-host HOST FILE` to either. If every step is safe to repeat, accept this error.',
+    why: 'The last run failed, and this plan would repeat steps that it had already completed. Repeating a step can do harm: a second safety copy may overwrite the first, for example.',
+    fix: 'Run `runbook resume --edited` to continue at the failed step with the playbook as it is now. If you mean to start again, run `runbook abandon` first. On another machine, add `--from-host HOST FILE` to either. If every step is safe to repeat, accept this error. runbook refuses the plan in four cases, even after `repair` has closed the failed run. (1) A repeated step has `risk: irreversible`. (2) The playbook is a procedure (docs/procedures.md). A procedure gets just a warning if you have since edited a completed step, and no completed step is irreversible. (3) The plan would resend a `POST` or `PATCH` that has no `repeatable: true`. (4) The plan would restart a group that has already run an irreversible step and its cleanup, even if that step failed. With `resume --replan`, cases 1 and 2 are warnings. For a later pull request after a failed `ci apply`, all four cases are warnings.',
   },
   RB0970: {
     severity: 'error',

@@ -31,8 +31,8 @@ export const dtrDocs = {
     title: "DTR cannot be switched to UCP's new CA without an outage",
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: 'UCP would get a certificate from a new CA, but runbook cannot switch DTR to that CA without an outage. DTR logins fail until DTR trusts the new CA. To avoid that outage, `runbook apply` points DTR at a UCP manager that already has the new certificate. This needs at least two managers, and DTR must report which manager it uses.',
-    fix: 'Add a second manager first. Or switch the CA by hand at a quiet time, because nobody can log in to DTR between these two steps. 1. On one manager after another, put ca.pem, cert.pem and key.pem into the volume ucp-controller-server-certs and restart ucp-controller. 2. Immediately put the new CA certificate into the shell variable CA, and run: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$CA" --existing-replica-id ID. Afterwards, `runbook apply` has nothing left to change.',
+    why: 'UCP would get a certificate from a new CA, and logins to DTR would fail until DTR trusts that CA. runbook can normally avoid this outage, but only if UCP has at least two managers and DTR reports which of them checks its logins. One of these conditions is not met.',
+    fix: 'Add a second manager first. Or switch the CA by hand at a quiet time, because nobody can log in to DTR between these two steps. 1. On one manager after another, put ca.pem, cert.pem and key.pem into the volume ucp-controller-server-certs and restart ucp-controller. 2. Immediately put the new CA certificate into the shell variable CA, and run: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://MANAGER --ucp-ca "$CA" --existing-replica-id ID. Afterwards, `runbook apply` has nothing left to change. With two managers, `runbook apply` avoids the outage by pointing DTR at a manager that already has the new certificate.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/use-your-own-tls-certificates.md',
     ],
@@ -112,8 +112,8 @@ export const dtrDocs = {
     title: 'The images were not completely copied to the new storage',
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: 'The images were not completely copied to the new storage: some files are missing or have a different size. The playbook accepts RB0858 to confirm that the copy is complete, but pulls of these images would fail after the switch. If runbook copies the images itself (`dtr.moveImages`), this error means that a replica cannot read the old or the new storage.',
-    fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch.',
+    why: "The images were not completely copied to the registry's new storage: some files are missing or have a different size. Pulls of these images would fail after the switch. If runbook is to copy the images itself (`dtr.moveImages`), this error means that a DTR replica cannot read the old or the new storage.",
+    fix: 'Copy again, including the folders below /storage (rsync -a), then repeat the command. Every file is checked again right before the switch. Accepting RB0858, which declares the copy complete, does not turn this check off.',
   },
   RB0874: {
     severity: 'error',
@@ -259,7 +259,7 @@ export const dtrDocs = {
     sources: ["Output of DTR's bootstrapper, captured by its users"],
   },
   RB0893: {
-    title: 'Some unlisted DTR replicas may belong to this registry',
+    title: 'DTR replicas that are not in the playbook may count towards the quorum',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: 'Some hosts run DTR replicas that the playbook does not list. runbook cannot tell whether they belong to this DTR cluster, so it cannot calculate the quorum.',
@@ -326,7 +326,7 @@ export const dtrDocs = {
     ],
   },
   RB1125: {
-    title: "DTR's logins depend on one manager",
+    title: 'Logins to DTR fail if one particular UCP manager is down',
     severity: 'warning',
     acceptable: true,
     why: "DTR checks every login at the address of a single UCP manager. While that manager is down, pushes and private pulls fail, although no quorum is lost. `runbook apply` fixes this by pointing DTR at the load balancer's name for UCP. The playbook must have that name, and every replica must be able to use it. The load balancer may cut the DTR installer's connection during this change, so runbook makes up to four attempts.",
@@ -344,7 +344,7 @@ export const dtrDocs = {
     title: 'DTR checks logins at an address that the playbook does not name',
     severity: 'warning',
     acceptable: true,
-    why: "DTR checks logins at a UCP address that the playbook does not name. The address is not a manager's, and not in `loadBalancer.ucp`. It may belong to a load balancer that the playbook does not manage. runbook does not change the address while logins work. However, the next change to DTR's settings replaces this address with a single manager's address, and runbook cannot undo that.",
+    why: "DTR passes logins on to UCP at an address that is not in the playbook, perhaps that of another load balancer. runbook leaves this address alone while logins work. However, the next change to DTR's settings replaces it with a single manager's address, and runbook cannot undo that.",
     fix: 'To keep that load balancer, declare it as `loadBalancer.ucp`, with `kind: external` if you manage it yourself. To retire it, switch it off at a quiet time and run `runbook apply`. Logins fail until DTR is pointed at a manager.',
   },
 } satisfies HostFindingDocs

@@ -53,8 +53,8 @@ export const openRegistryDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     title: 'A former registry host may still accept pushes',
-    why: 'A host was removed from the playbook, but its registry may still be running and writing to the shared storage. Garbage collection cannot make that host read-only, so it could delete layers that are being pushed there. runbook finds former hosts by the test file that it writes to the shared storage for each host. Garbage collection is also refused if those files are unreadable.',
-    fix: 'Keep the host under `hosts`, and let `runbook apply FILE` stop its registry. If the machine is gone, delete its test file in the shared storage, which the message names.',
+    why: 'Garbage collection is refused, because a host that was removed from the playbook may still run the registry and accept pushes. runbook cannot make that host read-only, so garbage collection could delete layers that are being pushed there.',
+    fix: 'Keep the host under `hosts`, and let `runbook apply FILE` stop its registry. If the machine is gone, delete its test file in the shared storage, which the message names. runbook writes such a file for each registry host, and finds former hosts by these files. Garbage collection is therefore also refused if they are unreadable.',
     acceptable: true,
   },
   RB1054: {
@@ -63,8 +63,8 @@ export const openRegistryDocs = {
     blocks: ['apply'],
     means: 'endsWithApply',
     title: 'The registry still runs on a host that was removed from the playbook',
-    why: 'The registry still runs on a host that was removed from the playbook. That host still accepts its old users, and can still write to the shared storage. `apply` stops that registry, provided that the host is reachable and still listed under `hosts`. You get just a warning in two cases. (1) There is no sign that the host still serves clients. (2) The host was declared lost, but is now the only working registry host. In that case, `repair` stops its registry after the `apply`.',
-    fix: 'Keep the host under `hosts` for one `runbook apply FILE`, which stops its registry. If the machine is gone, delete its test file in the shared storage, which the message names.',
+    why: 'The registry still runs on a host that was removed from the playbook. That host still accepts its old users, and can still write to the shared storage. `apply` can stop that registry only if the host is reachable and still listed under `hosts`.',
+    fix: 'Keep the host under `hosts` for one `runbook apply FILE`, which stops its registry. If the machine is gone, delete its test file in the shared storage, which the message names. You get just a warning if there is no sign that the host still serves clients. The same applies if the host was declared lost, but is now the only working registry host; `repair` then stops its registry after the `apply`.',
     acceptable: true,
   },
   RB1055: {
@@ -88,8 +88,8 @@ export const openRegistryDocs = {
     blocks: ['apply', 'restore', 'recover'],
     means: 'dataElsewhere',
     title: 'The registry would switch to new storage that does not contain its images',
-    why: "The registry would switch to a new storage that may not contain its images. The new storage is missing files, has different images under some tags, or could not be compared with the old storage. `apply` copies images only if `registry.moveImages` is set. A registry host compares the two storages file by file, during planning and again before the switch. If all registry hosts are new machines, runbook recognizes the old storage by the test files that the former hosts wrote there. runbook gets those hosts' names from the load balancers.",
-    fix: 'If the old storage is gone, `runbook repair FILE` restores the images into the new storage. Otherwise write `moveImages: true` under `registry`: `apply` then copies the images, pauses pushes for the last copy, compares both storages and switches. Between two buckets, or with Swift or S3 without access keys, set up a second registry and use `runbook migrate cutover NEW.yml --from URL`. Or keep all clients from pushing, and copy the old storage yourself, preserving file owners. Accept this error if the hosts cannot read your copy to compare it, or if the registry should start empty.',
+    why: 'The registry would switch to a new storage that may not contain its images. The new storage is missing files, has different images under some tags, or could not be compared with the old storage. `apply` copies images only if `registry.moveImages` is set.',
+    fix: "If the old storage is gone, `runbook repair FILE` restores the images into the new storage. Otherwise write `moveImages: true` under `registry`: `apply` then copies the images, pauses pushes for the last copy, compares both storages and switches. Between two buckets, or with Swift or S3 without access keys, set up a second registry and use `runbook migrate cutover NEW.yml --from URL`. Or keep all clients from pushing, and copy the old storage yourself, preserving file owners. Accept this error if the hosts cannot read your copy to compare it, or if the registry should start empty. A registry host compares the two storages file by file, during planning and again before the switch. If all registry hosts are new machines, runbook gets the former hosts' names from the load balancers, and recognizes the old storage by the test files that those hosts wrote there.",
     acceptable: true,
   },
   RB1058: {
