@@ -125,6 +125,6 @@ function padVersion(version: string): string {
 export function getOsState(simulation: Simulation, host: string): OsState {
   const os = simulation.hosts[host]?.state['os']
   if (os === undefined)
-    throw new Error(`the simulated host ${host} has no state.os; create it with createBareHost`)
+    throw new Error(`internal error: the simulated host ${host} has no operating system state`)
   return os as unknown as OsState
 }

@@ -22,13 +22,14 @@ export const noMasking = (text: string): string => text
 export function requireStringArg(queryArgs: Json | undefined, name: string): string {
   const value = isObject(queryArgs) ? queryArgs[name] : undefined
   if (typeof value === 'string' || typeof value === 'number') return String(value)
-  throw new Error(`a host query needs the argument '${name}'`)
+  throw new Error(`internal error: a request for a host's state lacks the argument '${name}'`)
 }
 
 /** Returns the reference to the secret in a query's `password` argument. Throws for a plain-text password, which would leak into plans. */
 export function requirePasswordSecretArg(queryArgs: Json | undefined): { readonly secret: string } {
   const secret = getProperty(getProperty(queryArgs, 'password'), 'secret')
-  if (typeof secret !== 'string') throw new Error("a host query needs the argument 'password' as {secret}")
+  if (typeof secret !== 'string')
+    throw new Error("internal error: the argument 'password' is not a reference to a secret")
   return { secret }
 }
 

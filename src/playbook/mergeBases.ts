@@ -33,8 +33,8 @@ export function mergeBases(
   if (base === undefined) return { root: own, problems: [] }
   const problems = listMissingOwnSections(own).map((key): Problem => ({
     code: 'RB0251',
-    message: `${basename(file)} has no '${key}', and an environment never inherits its name or its hosts`,
-    help: `add '${key}'; if this file is only a base, give the command a playbook that extends it`,
+    message: `${basename(file)} has no '${key}', and a playbook never inherits its name or its hosts through \`extends\``,
+    help: `add '${key}'; if this file only holds shared settings, run the command on a playbook that extends it`,
     range: findKeyRange(own, [], 'extends'),
   }))
   if (problems.length > 0) return { problems }

@@ -58,7 +58,7 @@ export function mergeInventory(
   if (own.members === undefined) return { root: own, problems: [] }
   const problems = MACHINE_SECTIONS.filter(key => own.members?.has(key)).map((key): Problem => ({
     code: 'RB0251',
-    message: `${basename(file)} has its own '${key}', so it cannot be used with an inventory`,
+    message: `the playbook ${basename(file)} sets '${key}' itself, so it cannot be used with an inventory (-i)`,
     help: `move '${key}' into the inventory of the environment that it describes, or leave out -i`,
     range: findKeyRange(own, [], key),
   }))
@@ -161,8 +161,8 @@ function checkHiddenVariables(defaults: LocatedNode, own: LocatedNode, { folder,
     .filter(([name]) => names.has(name))
     .map(([name, { key }]): Problem => ({
       code: 'RB0253',
-      message: `'${name}' would hide the value in a variable file that the inventory chooses for each host`,
-      help: "move this default into a file under the playbook's 'varsFiles', which the inventory's files override",
+      message: `the playbook's variable '${name}' would override the per-host value from the inventory's \`varsFiles\``,
+      help: "move the variable from `vars` into a file listed in the playbook's `varsFiles`, so that the inventory can override it",
       range: key,
     }))
 }

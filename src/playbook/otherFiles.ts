@@ -6,7 +6,7 @@ const otherFiles = [
   {
     key: 'inventory',
     description: 'an inventory',
-    help: 'name a playbook, and give this file after -i',
+    help: 'pass a playbook as the argument, and this inventory with the option -i',
   },
   {
     key: 'drill',

@@ -34,7 +34,7 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     const [error] = validate.errors ?? []
     const [problem] = error === undefined ? [] : describeSchemaErrors([error], root, '').problems
     if (error === undefined || problem === undefined)
-      throw new Error('schema validation failed without an error message')
+      throw new Error('internal error: schema validation failed without an error message')
     const key = error.params['additionalProperty']
     const [_root, _steps, _index, _kind, ...segmentsInAction] = error.instancePath.split('/')
     const path = segmentsInAction.map(word => (/^\d+$/.test(word) ? Number(word) : word))

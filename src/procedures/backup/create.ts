@@ -399,7 +399,7 @@ function buildTakeSnapshotStep(backup: BackupContext, host: HostName, command: r
   const markDoneScript = `mkdir -p "$1" && ${MARK_UPLOADED}`
   return buildStepForBackupPart(backup, 'images', host, {
     kind: 'backup.snapshot',
-    title: 'Take a snapshot of the images',
+    title: "Take a snapshot of the registry's images",
     run: [
       execOp(substituteBackupName(command, backupSet.set), ARCHIVE_TIMEOUT_SECONDS),
       scriptOp(markDoneScript, 'runbook-backup-kept', [folder, archiveFileName('images')], 60),

@@ -27,7 +27,7 @@ export function buildInventoryStep(
     ...stepDefaults,
     id: `backup.inventory@${host}`,
     kind: 'backup.inventory',
-    title: `List every tag, and check on ${host} that it ${storageArgs ? 'has all its layers' : 'can be pulled'}`,
+    title: `Check on ${host} that every image tag ${storageArgs ? 'has all its layers' : 'can be pulled'}`,
     section: 'Backup',
     host,
     needs: [],

@@ -188,7 +188,7 @@ export const backupStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'restore.path',
-    title: 'Restore one path of a volume',
+    title: 'Restore one file or folder of a volume',
     when: '`runbook restore FILE --volume NAME --path PATH`.',
     does: "Reads the volume's backup, and unpacks only this file or folder into the volume NAME.restored-ID.",
     care: 'Stops no service, and leaves the live volume alone. The new volume stays until you remove it, and the same restore is refused until then.',
@@ -203,7 +203,7 @@ export const backupStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'restore.claim',
-    title: 'Check that a snapshot would replace no images',
+    title: 'Check that restoring a snapshot would overwrite no images',
     when: "`runbook restore`, before the snapshot of the open-source registry's storage is restored.",
     does: 'Makes sure that restoring the snapshot overwrites no images. If the storage is still empty, the step records on the host that the snapshot may be restored. If the storage has images, the snapshot is skipped.',
     care: 'With this record, an interrupted restore can continue even though the storage is no longer empty.',

@@ -235,7 +235,7 @@ it('the plan of a release that has failed before says how many healthy tasks it 
 })
 
 it('the plan lists the wait that a resume may run in place of the deployment', async () => {
-  expect(await succeed('plan pipe.yml --set web=2')).toContain('Wait for the release of stack shop')
+  expect(await succeed('plan pipe.yml --set web=2')).toContain('Wait for stack shop to finish deploying')
 })
 
 it("status does not advise taking back a pipeline's tag, whatever else differs", async () => {

@@ -86,7 +86,9 @@ roles: { workers: { varsFiles: [workers.yml] } }
   it('refuses a default that would hide the value in a file for one host', () => {
     const inventory = `${HOSTS}varsFiles: ['hosts/\${{ host.name }}.yml']\n`
     const { errors } = load(`${STEPS}vars: { port: 80 }\n`, inventory, { 'envs/hosts/w1.yml': 'port: 81' })
-    expect(errors).toEqual([expect.stringContaining("app.yml:4 RB0253 'port' would hide")])
+    expect(errors).toEqual([
+      expect.stringContaining("app.yml:4 RB0253 the playbook's variable 'port' would override"),
+    ])
   })
 
   it("gives a cluster the inventory's name and sections, and a playbook of steps neither", () => {

@@ -47,14 +47,14 @@ export function planStorageSwitch(context: DtrContext, needs: readonly StepId[])
   const copied = { ...query, is: { missing: 0, moved: 0 } }
   const close: Step = {
     ...buildReadOnlyModeStep(context, contactReplica, true, []),
-    title: 'Have DTR refuse pushes',
+    title: 'Make DTR refuse pushes',
     section: DTR_SECTION,
     risk: 'interrupts',
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
   const reopen = {
     ...buildReadOnlyModeStep(context, contactReplica, false, []),
-    title: 'Have DTR take pushes into the old storage again',
+    title: "Allow pushes to DTR's old storage again",
     takes: close.takes,
   }
   const wasReadOnly = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)?.readOnly === true

@@ -103,7 +103,7 @@ function findWhyLoginsCannotUseBalancer(
     }
   if (readUcpAddressUsedForDtrLogins(dtrTopology, facts) === null)
     return {
-      why: 'DTR does not report which address it uses',
+      why: 'DTR does not report which address it uses to reach UCP',
       help: `run the DTR command \`reconfigure --ucp-url https://${address}\` by hand; see runbook explain RB1125`,
     }
   if (leadsToOtherUcp(dtrTopology, address, facts))

@@ -171,7 +171,7 @@ export const awaitStackClients: StepPlanner = ({ topology, facts, after }) =>
       ...defaults,
       id: `stack.answer@${served.host}:${spec.name}`,
       kind: 'stack.answer',
-      title: `Wait until the client check of stack ${spec.name} passes`,
+      title: `Wait until stack ${spec.name} answers clients`,
       host: served.host,
       needs: after,
       run: [{ await: [served], withinSeconds: Math.min(spec.timeoutSeconds, SERVED_WITHIN_SECONDS) }],

@@ -224,7 +224,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const finishStep: Step = {
     ...waitStep,
     ...common,
-    title: `Wait for the release of stack ${spec.name}`,
+    title: `Wait for stack ${spec.name} to finish deploying`,
     ...(isDeploying
       ? { mayFollow: { checks: [finished], hosts: [manager], ...isLeftToThisStep }, withinSeconds: 5 }
       : { notes: describeUnfinishedRelease(services) }),

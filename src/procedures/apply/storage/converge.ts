@@ -133,7 +133,7 @@ function verifyMarkersStep(
     ...stepDefaults,
     id: `storage.prove@${host}`,
     kind: 'storage.prove',
-    title: `Read every replica's test file on ${host}`,
+    title: `Check that ${host} sees the same storage as all replicas`,
     section,
     host,
     needs,

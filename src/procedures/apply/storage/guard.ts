@@ -48,7 +48,7 @@ export function planShareGuard({ topology, facts }: Context, needs: readonly Ste
       ...guardStep,
       id: `storage.guard@${host}`,
       kind: 'storage.guard',
-      title: `Require the shared folder ${folder} for the replica on ${host}`,
+      title: `Keep DTR on ${host} stopped whenever ${folder} is not mounted`,
       host,
       needs,
       run: [
@@ -73,7 +73,7 @@ function buildRemoveGuardStep(host: HostName, needs: readonly StepId[]): Step {
     ...guardStep,
     id: `storage.unguard@${host}`,
     kind: 'storage.unguard',
-    title: `Remove the check for the shared folder on ${host}`,
+    title: `Remove the mount check for DTR's shared folder on ${host}`,
     host,
     needs,
     run: [scriptOp(removeGuardScript, 'runbook-share-unguard', [], 60)],

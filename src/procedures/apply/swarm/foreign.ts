@@ -73,7 +73,7 @@ function createForeignSwarmFinding(
     return {
       ...common,
       message: `host ${host} has swarm data that is ${halted === 'locked' ? 'locked' : 'in an error state'}, but it is not a node of this playbook's swarm (manager ${primaryManager}). It either belongs to another swarm, or was removed from this one`,
-      help: `find out who uses the other swarm; host ${host} may have its last copy. If that swarm is no longer needed, run there: docker swarm leave --force`,
+      help: `host ${host} may have the last copy of another swarm's state, so find out who uses that swarm. If it is no longer needed, run on ${host}: docker swarm leave --force`,
     }
   const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
   const isManagedStill = peers.some(peer => hasManagerState(facts, peer))
