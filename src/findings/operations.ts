@@ -43,8 +43,8 @@ export const operationsDocs = {
   RB1064: {
     severity: 'warning',
     title: 'runbook cannot tell what garbage collection will delete',
-    why: "runbook cannot tell what garbage collection will delete. The collector's dry run failed, or took longer than 25 seconds, which is normal for a large storage. The real garbage collection may take hours, and reports what it has deleted. You also get this warning if a registry host has no registry installed; the run then fails before it deletes anything. If no host has the registry installed, this is an error.",
-    fix: 'To list the blobs that would be deleted, run the registry binary on the first registry host with `garbage-collect --dry-run /run/docker-registry/config.yml`.',
+    why: 'runbook cannot tell in advance what garbage collection will delete, because its dry run failed or took longer than 25 seconds. A slow dry run is normal for a large storage. The real garbage collection may take hours, and reports what it has deleted.',
+    fix: 'To list the blobs that would be deleted, run the registry binary on the first registry host with `garbage-collect --dry-run /run/docker-registry/config.yml`.\n\nYou also get this warning if the registry is not installed on one of its hosts. Garbage collection then fails before it deletes anything, so run `runbook apply FILE` first. If the registry is not installed on any host, this is an error.',
   },
   RB1065: {
     severity: 'note',

@@ -12,7 +12,7 @@ export const recoveryDocs = {
   },
   RB0863: {
     severity: 'error',
-    title: 'This recovery may be unnecessary, because stopped members can be started again',
+    title: 'This recovery may be unnecessary, because the stopped cluster members can be started again',
     why: 'The chosen recovery would needlessly discard cluster members and their data. These members are only stopped, and their hosts are reachable. Starting them would restore the quorum without losing data.',
     fix: 'Run `runbook apply FILE`, which starts the stopped members. If that has already failed, accept this error and give the failure as the reason. Exclude hosts that are gone with `--without`.',
     acceptable: true,
@@ -63,13 +63,13 @@ export const recoveryDocs = {
   RB1280: {
     severity: 'note',
     title: 'The repair ignores a playbook edit that was never applied',
-    why: "The playbook has an edit that was never applied, and this command ignores that edit. Repairs, restores, backups, garbage collections and drills follow the last applied playbook, so that they do not roll out a pending change. This works as long as the healthy hosts match that playbook. Each host records the applied settings in /var/lib/runbook/applied.NAME.json: members, versions, ports, node labels, the kind of load balancer and its shared IP address. Some settings are read from the running cluster instead: the versions of UCP and DTR, DTR's image folder or NFS export, the open-source registry's NFS export, UCP's CA, and each stack's release. Everything else comes from the current playbook, such as the users of a registry host that is set up again. There are two exceptions. (1) If your edit replaces an unreachable or wiped host, or deletes a host from `hosts`, the current member lists are used. Workers are still not promoted. (2) A restore follows the current playbook if you pass `--to`, or if the backup does not fit the last applied playbook but fits the current one.",
-    fix: 'Nothing needs fixing. `runbook apply FILE` applies your playbook edit afterwards.',
+    why: 'The playbook has an edit that was never applied, and this command ignores that edit. Repairs, restores, backups, garbage collections and drills use the settings of the last `apply`, so that they do not roll out your edit as a side effect.',
+    fix: "Nothing needs fixing. `runbook apply FILE` applies your playbook edit afterwards.\n\nEach host stores these settings of the last `apply` in /var/lib/runbook/applied.NAME.json: cluster members, versions, ports, node labels, the kind of load balancer and its shared IP address. They are used as long as the healthy hosts still match them.\n\nThese settings are read from the running cluster instead: the versions of UCP and DTR, DTR's image folder or NFS export, the open-source registry's NFS export, UCP's CA, and each stack's release. Everything else comes from the current playbook, such as the users of a registry host that is set up again.\n\nYour edit is used in two cases. (1) If it replaces an unreachable or wiped host, or deletes a host from `hosts`, the current lists of cluster members are used. Workers are still not promoted. (2) A restore follows the current playbook if you pass `--to`, or if the backup fits only the current playbook.",
   },
   RB1281: {
     severity: 'error',
     acceptable: true,
-    title: 'Your playbook is older than the last applied commit',
+    title: 'Your checkout of the playbook is older than the commit that was last applied',
     why: 'Your checkout of the playbook is older than the last applied commit, so `apply` would revert the newer changes. The hosts record the git commit of the last complete `apply`. Commands other than `apply` only warn.',
     fix: 'Update the checkout. To go back on purpose, revert the change in a new commit, or accept this error for one `apply`.',
   },
@@ -82,20 +82,20 @@ export const recoveryDocs = {
   RB1283: {
     severity: 'warning',
     title: 'The hosts disagree about which playbook was last applied',
-    why: "The hosts disagree about which playbook was last applied. One host's copy differs from the other copies, and is not older. Either somebody edited that copy, the host was cloned from a cluster of the same name, or a run could reach only this host. runbook trusts a copy only if two hosts agree on it, or if only one host answers.",
-    fix: 'If no run explains the difference, find out who has root access to that host. The next `runbook apply FILE` replaces the file.',
+    why: "Each host keeps a copy of the settings of the last `apply`, and one host's copy differs from the others without being older. runbook ignores that copy: it trusts a copy only if two hosts agree on it, or if only one host answers.",
+    fix: 'An earlier run may have reached only that host, or the host was cloned from a cluster of the same name. Otherwise somebody edited the copy, so find out who has root access to that host. The next `runbook apply FILE` replaces the file.',
   },
   RB1284: {
     severity: 'warning',
     means: 'editTaken',
-    title: 'The repair follows the current playbook, and may apply pending edits',
-    why: "This repair follows the current playbook, so it may apply edits that are still pending. A repair normally follows the last applied playbook (RB1280), but a healthy host's members, ports or versions no longer match that playbook. This happens after a manual change, or after an `apply` with runbook 0.3.0 or earlier. Commands, logins, files, names and URLs always come from the current playbook, so that a tampered host cannot make runbook run other commands or leak a secret.",
-    fix: 'Read the plan. If the playbook has an edit that should wait, revert the edit until the repair is done.',
+    title: 'The repair may also roll out playbook edits that you have not applied yet',
+    why: 'This repair uses the playbook as it is now, so it may also roll out edits that you have not applied yet. A repair normally avoids that by using the settings of the last `apply` (RB1280).',
+    fix: 'Read the plan. If the playbook has an edit that should wait, revert the edit until the repair is done.\n\nThe settings of the last `apply` cannot be used if the cluster members, ports or versions on a healthy host no longer match them. This happens after a manual change, or after an `apply` with runbook 0.3.0 or earlier. Commands, logins, files, names and URLs always come from the current playbook, so that a tampered host cannot make runbook run other commands or leak a secret.',
   },
   RB1289: {
     severity: 'error',
-    title: 'A repair would change a healthy member',
-    why: "Part of this repair would change a healthy cluster member or break a quorum, so `runbook repair` refuses it. The playbook was edited, and the hosts do not show which playbook was last applied. A repair never changes a healthy member's version, storage, port, release or location.",
+    title: 'The repair is refused, because it would change a healthy cluster member',
+    why: "`runbook repair` refuses this plan, because it would change a healthy cluster member's version, storage, port, release or location, or break a quorum. The cause is an edit of the playbook. runbook cannot leave that edit out, because the hosts do not show what was applied before it.",
     fix: 'Revert your playbook edit until the repair is done. If the edit is half applied, finish it with `runbook apply FILE`.',
   },
 } satisfies FindingDocs

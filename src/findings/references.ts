@@ -141,7 +141,7 @@ export const referencesDocs = {
     severity: 'error',
     isRisk: true,
     acceptable: true,
-    title: "A variable's value does not reach the steps",
+    title: 'A variable that you set would be ignored by the steps',
     why: 'You have set a variable, but its value does not reach the steps. Without `inherit: true`, an included step file sees only its own defaults and the values passed under `with`. The step file would therefore use its default, and ignore your variable of the same name. Likewise, `--set` has no effect on a variable that no step reads.',
     fix: 'Add `inherit: true` to the `uses` step, or pass the intended value under `with`. If a `--set` is not needed, leave it out.',
   },
@@ -233,7 +233,7 @@ export const referencesDocs = {
   },
   RB0253: {
     severity: 'error',
-    title: 'The inventory cannot be used',
+    title: 'The inventory file given with `-i` is unreadable or invalid',
     why: 'The inventory file that `-i` names cannot be read, is not a runbook inventory, or sets values that the playbook would override.',
     fix: "Name one YAML file that begins with `inventory: 1`. `runbook import` converts Ansible's inventories.",
   },

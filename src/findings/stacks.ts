@@ -13,14 +13,14 @@ export const stackRulesDocs = {
   RB1302: {
     severity: 'error',
     title: 'Docker would refuse a Compose file',
-    why: "Docker would refuse a Compose file of a stack. `docker stack deploy` reads version 3 of the Compose format, and supports fewer keys than `docker compose`. runbook validates the file for the Docker client that matches the playbook's `docker.version`. The manager may have a newer client, so keys that need a newer client are not refused until planning (RB1402). With the package `docker.io`, the client's version is known, and those keys are refused at once.",
+    why: "`docker stack deploy` would refuse a Compose file of a stack: it reads version 3 of the Compose format, and supports fewer keys than `docker compose`. runbook checks the file against the Docker version in `docker.version`. Keys that need a newer Docker client are checked later, against the manager's own client (RB1402), unless the package is `docker.io`, whose client version is known.",
     fix: 'Change the line that the message names.',
     sources: [STACK_DEPLOY],
   },
   RB1303: {
     severity: 'error',
-    title: 'A secret or a file of a stack cannot be used',
-    why: "A secret or a file of a stack cannot be used. Each entry under a stack's `secrets` must belong to a secret that the Compose files declare. A secret variable may be used only in a service's environment, because other settings are visible in the plan. Configs and `env_file`s must be text files, because they are sent to a manager as text.",
+    title: 'A stack has an invalid secret, config file or `env_file`',
+    why: "A stack's secret, config file or `env_file` breaks one of these rules. (1) Each name under the stack's `secrets` must be declared as a secret in its Compose files. (2) A variable from `secretVariables` may be used only under a service's `environment`, because the plan shows all other settings. (3) Configs and `env_file`s must be text files.",
     fix: 'Do what the message says. A binary config can be created by hand and declared as `external`.',
   },
   RB1304: {
@@ -35,8 +35,8 @@ export const stackRulesDocs = {
     severity: 'error',
     isRisk: true,
     acceptable: true,
-    title: 'A variable of a stack has no value, or looks like a secret',
-    why: 'A variable of a stack has no value, or its value looks like a reference to a secret. Docker silently replaces a variable without a value with an empty string. runbook reads neither the environment nor `.env`. Values under `variables` are used literally, even if they look like a reference to a secret.',
+    title: 'A stack variable has no value, or is a secret reference that would not be resolved',
+    why: 'A variable in a Compose file has no value, so Docker would silently use an empty string; runbook reads neither your environment nor `.env`. This error also appears if a value under `variables` looks like a secret reference, such as `env:NAME`. The service would get that literal text instead of the secret.',
     fix: 'For a secret, write `secretVariables: { NAME: env:NAME }`. Set any other value under `variables`, or as a default in the file: `${NAME:-value}`. For a variable that may be empty, write `${NAME:-}`.',
   },
   RB1306: {
@@ -119,8 +119,8 @@ export const stackDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'The swarm may not restart a service after a backup',
-    why: 'The swarm may not restart a service after a backup. A backup stops the engine on one manager, and with it the containers there. The swarm does not restart a task that has the restart policy `condition: none`, exits with 0 under `on-failure`, or has used up its `max_attempts`. runbook therefore starts these tasks itself, and the backup command fails if they do not run.',
-    fix: 'Give a long-running service `restart_policy: { condition: any }`, which also brings it back after a reboot. Or keep the service off the manager that is backed up.',
+    why: 'A backup stops Docker on one manager, and the swarm may not restart a service that ran there. runbook then starts the service itself, and the backup command fails if the service does not come up.',
+    fix: 'Give a long-running service `restart_policy: { condition: any }`, which also brings it back after a reboot. Or keep the service off the manager that is backed up. The swarm does not restart a task that has the restart policy `condition: none`, exits with 0 under `on-failure`, or has used up its `max_attempts`.',
   },
   RB1324: {
     severity: 'error',
@@ -142,7 +142,7 @@ export const stackDocs = {
   RB1326: {
     severity: 'warning',
     acceptable: true,
-    title: 'A start-first update has no free node for the new task',
+    title: 'A service with `order: start-first` has no free node for its new task',
     why: 'A service with `order: start-first` has no free node for its new task, so the update would stay pending. The new task must be running before an old task stops. However, every eligible node already has an old task on the same host port, or as many tasks as `max_replicas_per_node` allows.',
     fix: 'Use `order: stop-first`, or provide one more eligible node than the replicas need. A global service with a host port needs `stop-first`.',
   },
@@ -165,8 +165,8 @@ export const stackDocs = {
     blocks: ['apply'],
     acceptable: true,
     title: 'The plan may revert a stack value that was set by `--set` or a rollback',
-    why: "The plan may revert a stack value that was deployed with `--set` or by a rollback. That value normally stays in effect until the playbook's own value changes. Deployments by runbook 0.7.0 and earlier did not record the playbook's value, so runbook cannot always tell whether it has changed. This error also occurs if the Compose files have changed and no longer allow the deployed value.",
-    fix: "To keep the deployed value, write it into the playbook, or repeat the `--set`. To deploy the playbook's value, give it with `--set`, or accept this error for one `apply`.",
+    why: "A stack variable was last set with `--set` or by a rollback, and this plan would reset it to the playbook's value. runbook normally keeps the deployed value until you edit that variable in the playbook. Here it cannot tell whether you did, or the Compose files no longer allow the deployed value.",
+    fix: "To keep the deployed value, write it into the playbook, or repeat the `--set`. To deploy the playbook's value, give it with `--set`, or accept this error for one `apply`. runbook cannot detect your edit if the stack was deployed by runbook 0.7.0 or earlier, which did not store the playbook's value.",
   },
   RB1336: {
     severity: 'error',
@@ -179,7 +179,7 @@ export const stackDocs = {
   RB1339: {
     severity: 'warning',
     acceptable: true,
-    title: 'Deploying a single stack skips a custom step that belongs to the deployment',
+    title: "One of the playbook's `steps` is skipped, because only a stack is deployed",
     why: "A custom step should run before or after this stack's deployment, but will be skipped. runbook runs no custom steps when `--only` names a stack or service, or during `rollback --stack`. Even a migration step with `before: stack.deploy` is skipped.",
     fix: "Run `runbook apply FILE` without `--only`, or move a migration to the stack's `beforeRelease`.",
   },
@@ -212,8 +212,8 @@ export const stackDocs = {
   },
   RB1335: {
     severity: 'note',
-    title: "A stack's secrets were not read",
-    why: "`status` could not read the stack's secrets, and checked its services without them. `status` therefore cannot detect a changed secret, or a moved image tag in a registry that needs a login.",
+    title: "`status` could not read a stack's secrets",
+    why: "`status` could not read the stack's secrets on this machine, so its check of the stack is incomplete. It cannot tell whether a secret has changed. If the image registry needs a login, it also cannot tell whether a tag now points to another image.",
     fix: 'Run `status` or `plan` on a machine where the secrets can be read.',
   },
 } as const satisfies HostFindingDocs
