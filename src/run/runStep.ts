@@ -412,9 +412,7 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /**
-   * The conditions that the step waited for before the interrupted command. They must still hold before the command is resent.
-   */
+  /** The checks that the step waited for before the interrupted command. They must still pass before the command is resent. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue

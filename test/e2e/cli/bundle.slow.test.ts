@@ -78,7 +78,7 @@ const imagesOn = (host: string): readonly string[] =>
   )
 
 it('is refused by name before anything is made: no list, then an archive that is damaged, cut short or of another version', async () => {
-  await expect(applying('site.yml')).rejects.toThrow(/RB0231\n {2}bundle\/bundle\.json does not exist/)
+  await expect(applying('site.yml')).rejects.toThrow(/RB0231\] bundle\/bundle\.json does not exist/)
   expect(await bundling('site.yml')).toBe(0)
   expect(out).toMatch(/^bundle: dtr 2\.7\.6, ucp 3\.2\.6; /)
 
@@ -90,7 +90,7 @@ it('is refused by name before anything is made: no list, then an archive that is
   await expect(applying('site.yml')).rejects.toThrow(/^bundle\/ucp\.tar\.gz is damaged: its sha256 is /)
   writeFileSync(path, whole.subarray(0, 99))
   await expect(applying('site.yml')).rejects.toThrow(
-    /RB0231\n {2}bundle\/ucp\.tar\.gz has 99 bytes, but should have \d+/,
+    /RB0231\] bundle\/ucp\.tar\.gz has 99 bytes, but should have \d+/,
   )
   writeFileSync(path, whole)
   await expect(applying('later.yml')).rejects.toThrow(/bundle has no images of UCP 3\.2\.7: it has 3\.2\.6/)
@@ -105,7 +105,7 @@ it('names a host with too little room', async () => {
   writeFileSync(path, list.replaceAll(/"unpackedBytes": \d+/g, '"unpackedBytes": 5000000000'))
   os.freeDiskMb = 12_000
   await expect(applying('site.yml')).rejects.toThrow(
-    /RB0232\n {2}d1 has 12\.6 GB free under \/var, and its images take 15\.0 GB while they are loaded/,
+    /RB0232\] d1 has 12\.6 GB free under \/var, and its images take 15\.0 GB while they are loaded/,
   )
   os.freeDiskMb = before
   writeFileSync(path, list)

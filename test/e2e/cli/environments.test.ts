@@ -104,12 +104,12 @@ it('approval rules beside the base cannot be passed by in CI', () => {
   write('approvals.yml', 'approvals: {}\n')
   const { io } = captureIo(site.folder, { env: { CI: 'true' } })
   expect(() => findRequiredApprovals({ file: 'staging.json' }, 'envs/staging.yml', io)).toThrow(
-    'there are rules',
+    'has approval rules',
   )
   write('envs/escaped.yml', read('envs/staging.yml').replace(/^extends:/m, String.raw`"\x65xtends":`))
   expect(read('envs/escaped.yml')).not.toContain('extends')
   expect(() => findRequiredApprovals({ file: 'escaped.json' }, 'envs/escaped.yml', io)).toThrow(
-    'there are rules',
+    'has approval rules',
   )
 })
 

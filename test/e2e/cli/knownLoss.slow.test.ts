@@ -80,7 +80,7 @@ ${more}`,
     await succeed(site, 'backup create --backup later --yes')
     expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'later'])
     await succeed(site, 'restore --backup later')
-    expect(await expectLoss(site, /backup set later is marked/)).toEqual(restore)
+    expect(await expectLoss(site, /this is recorded in backup later/)).toEqual(restore)
 
     expect((await succeed(site, 'restore')).text).toContain(
       '3 of 3 tags can be pulled (compared with backup good)',
@@ -125,7 +125,7 @@ ${more}`,
       for (const tag of ['app:1', 'app:2'])
         Reflect.deleteProperty(getSimulatedStore(site.simulation, EXPORT).files, tag)
       await succeed(site, `backup create --backup ${round} --yes`)
-      await expectLoss(site, new RegExp(`backup set ${round} is marked`))
+      await expectLoss(site, new RegExp(`this is recorded in backup ${round}`))
       await succeed(site, 'restore')
       expect(Object.keys(listImages(site))).toHaveLength(3)
     }

@@ -199,5 +199,5 @@ it('shows settings of several nodes as one step', async () => {
   const nodes = '  nodes: { m1: { availability: drain }, m2: { availability: drain } }\n'
   writeFileSync(join(folder, 'runbook.yml'), read('runbook.yml').replace('swarm:\n', `$&${nodes}`))
   await run('plan runbook.yml --offline')
-  expect(shown.out).toContain('Set on each node: availability drain')
+  expect(shown.out).toContain('Update each node: availability drain')
 })

@@ -35,7 +35,7 @@ it('advises no resume if a host has died during a repair', async () => {
   expect((await site.type('runbook repair swarm-ha.yml --yes', NO)).code).toBe(17)
   isDying = false
   const { text } = await site.type('runbook status swarm-ha.yml')
-  expect(text).toContain('Run `runbook repair swarm-ha.yml` when all its hosts are back')
+  expect(text).toContain('Bring w1 back (power, network), then run `runbook repair swarm-ha.yml`')
   expect(text).not.toMatch(/resume|abandon/i)
 })
 

@@ -122,7 +122,7 @@ describe('growing and shrinking', () => {
     const site = await shrinkOutOfReach()
     updateStorageHost(site.simulation, 'd4', { ownDisk: true })
     const { code, text } = await site.type(APPLY)
-    expect([code, text]).toEqual([15, expect.stringContaining('as a worker, after clearing')])
+    expect([code, text]).toEqual([15, expect.stringContaining('as a worker, after deleting its old swarm state')])
     expect(Object.keys(getSimulatedDtr(site.simulation)?.members ?? {})).toHaveLength(3)
     updateStorageHost(site.simulation, 'd4', { ownDisk: false })
     await succeed(site, APPLY)
@@ -140,7 +140,7 @@ describe('growing and shrinking', () => {
     const { code, text } = await site.type(APPLY)
     expect([code, text]).toEqual([
       12,
-      expect.stringMatching(/RB0840 host d4 .* knows managers that are not this swarm's/),
+      expect.stringMatching(/RB0840\] host d4 .* knows managers that are not this swarm's/),
     ])
     expect(readEngineState(simulation, 'd4').swarm).toBe('former')
   })

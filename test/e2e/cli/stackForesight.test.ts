@@ -166,7 +166,7 @@ it('init writes the shared networks, and the stacks whose files it finds, with t
   write('other.yml', ON_PUBLIC.replace('web:2', 'wiki:2'))
   for (const path of ['a.yml', 'b.yml']) write(path, EDGE)
   const { text } = await site.type('runbook init --from ssh://root@m1 --out estate/runbook.yml')
-  expect(text).toMatch(/a\.yml and b\.yml fit alike.*its plan is empty/)
+  expect(text).toMatch(/a\.yml and b\.yml match equally well.*its plan is empty/)
   const { swarm, stacks } = parse(readFileSync(join(site.folder, 'estate/runbook.yml'), 'utf8')) as Playbook
   expect(swarm?.networks).toEqual({ public: { attachable: true } })
   expect(stacks).toEqual({ blog: { files: ['blog/compose.yml'], variables: { TAG: '2' } } })

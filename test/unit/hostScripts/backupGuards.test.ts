@@ -46,7 +46,7 @@ const cluster = {
 tryCases('a restored swarm', cluster, `put nodes 'a|Ready|m1|Leader'`, {
   'keeps a node that has yet to report': `put nodes 'b|Unknown|w1|'; stub sleep 'sed -i s/Unknown/Ready/ nodes'; clean; never 'node rm' calls`,
   'drops a dead node whose name only begins like a living one': `put nodes 'b|Down|w1|\nc|Ready|w10|'; clean w10; grep -q 'node rm --force b' calls`,
-  'is not clean while a volume of UCP stays': `export LEFT=ucp-kv; ends 1 clean; says 'still here: ucp-kv'`,
+  'is not clean while a volume of UCP stays': `export LEFT=ucp-kv; ends 1 clean; says 'could not be removed: ucp-kv'`,
 })
 tryCases("UCP's backup", cluster, `put /etc/group nogroup:x; stub chown ''`, {
   'is refused if its file is empty': `stub curl ': >set/ucp/ucp.tar; cat answer'; put answer '{"auth_token":"t","id":"1","backupState":"SUCCESS"} 200'

@@ -75,8 +75,8 @@ describe("'creates' and 'removes'", () => {
 
     it.each([
       ['made', "command: { cmd: build, creates: '{{ v }}' }", 'relative to an unknown folder'],
-      ['/opt/app-*', "command: { cmd: build, creates: '{{ v }}' }", 'a pattern'],
-      ['~/made', "command: { cmd: build, removes: '{{ v }}', chdir: /srv }", 'a pattern'],
+      ['/opt/app-*', "command: { cmd: build, creates: '{{ v }}' }", 'wildcards'],
+      ['~/made', "command: { cmd: build, removes: '{{ v }}', chdir: /srv }", 'wildcards'],
       [
         'made',
         "unarchive: { src: /a.tgz, dest: /opt, remote_src: true, creates: '{{ v }}' }",

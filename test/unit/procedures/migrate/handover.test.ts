@@ -130,7 +130,7 @@ it.each([
 })
 
 it.each([
-  ['copy', ['moved_https', 'moved_https'], 'led to the open-source registry'],
+  ['copy', ['moved_https', 'moved_https'], 'sent to the open-source registry'],
   ['back', ['dtr_https', 'dtr_https'], 'sent to DTR'],
   ['back', ['moved_https', 'dtr_https'], 'one load balancer'],
   ['cutover', ['dtr_https'], 'cannot tell'],

@@ -42,7 +42,7 @@ it('stops at the storage with what hosts were told while it is away, and takes n
   setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: true })
   const { observation, run } = await recovered(open, simulation, openRegistryStorageLoss)
   expect(errors(observation)).toEqual([])
-  expect(JSON.stringify(observation.findings)).toContain('the storage still refuses r1, r2, r3')
+  expect(JSON.stringify(observation.findings)).toContain('the storage still denies access to r1, r2, r3')
   expect(findRecipes({ topology: open.topology, facts: observation.facts, lost: [] })).toEqual([
     openRegistryStorageLoss,
   ])
