@@ -33,7 +33,7 @@ export const newCommand = defineCommand({
   flagOverrides: {
     name: { describe: 'The name of the cluster or drill' },
     playbook: {
-      describe: 'The playbook that the drill is for; you can also write `runbook new drill FILE`',
+      describe: 'The playbook that the drill is for; you can also write `runbook new drill site.yml`',
     },
     out: {
       describe:

@@ -46,7 +46,10 @@ export const hasErrors = ({ findings }: Pick<PlanReport, 'findings'>): boolean =
  */
 export function leaveErrorsToRefusal(report: PlanReport, keepsWarnings: boolean): PlanReport {
   if (!hasErrors(report)) return report
-  const findings = report.findings.filter(({ finding }) => keepsWarnings || finding.severity === 'error')
+  // RB1280 says that the plan ignores the user's edit. Without it, the errors would seem to be about the edited playbook.
+  const findings = report.findings.filter(
+    ({ finding }) => keepsWarnings || finding.severity === 'error' || finding.code === 'RB1280',
+  )
   return { ...report, findings, isRefusalNext: true }
 }
 

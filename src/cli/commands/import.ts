@@ -42,7 +42,7 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   if (text.startsWith('$ANSIBLE_VAULT'))
     throw new CommandError(
       'invalid',
-      `${args.file} is encrypted, and is not opened`,
+      `${args.file} is encrypted, and the import does not decrypt it`,
       'ansible-vault view shows its text',
     )
   const isLaunchpadFile = /^apiVersion[ \t]*:/m.test(text)

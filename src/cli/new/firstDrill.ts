@@ -83,7 +83,7 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
     throw new CommandError(
       'usage',
       `${topology.name} has no failure to practise. A drill needs one of these: a registry with a spare replica, a spare manager or a load balancer; a backed-up volume on a worker; a service with a client, and a backed-up folder or a spare member`,
-      'add replicas or a backup to the playbook, or name another one: runbook new drill FILE',
+      'add replicas or a backup to the playbook, or name another one: runbook new drill OTHER.yml',
     )
   const drills = [
     ...scenarios,

@@ -74,7 +74,7 @@ export const customServiceStepKinds: readonly KindDoc[] = [
   {
     kind: 'service.trial',
     title: "Test-restore a service's dump",
-    when: 'During `runbook backup trial`, and after each backup if `backup.trial` is set. Applies to services that define `data.trial`.',
+    when: 'During `runbook backup trial FILE`, and after each backup if `backup.trial` is set. Applies to services that define `data.trial`.',
     does: "Tests that a service's dump can be restored, without touching the live data. Runs the playbook's `trial`, `load` and `count` commands on one of the service's hosts, if possible not the leader. The result is printed at the end of the run.",
     care: "Needs root, `unshare`, `ip`, and space in `backup.spool` for the dump and the loaded data. The test uses the member's CPU and memory. Its commands are isolated from the network and from live processes, and can write only to an empty data folder, /tmp and /run. They can still reach sockets outside those folders. The step does not test `reset`, `bootstrap` or the joining of other members: use a drill for that.",
   },

@@ -66,7 +66,7 @@ export const volumeStepKinds: readonly KindDoc[] = [
   {
     kind: 'volume.trial',
     title: 'Test-restore a volume',
-    when: 'During `runbook backup trial`, and after each backup if `backup.trial` is set.',
+    when: 'During `runbook backup trial FILE`, and after each backup if `backup.trial` is set.',
     does: 'Checks the free space, and restores the backup into the temporary volume NAME.trial. A dump is loaded by an isolated copy of the service. That copy is restarted once. Its data is then counted and checked. The result is printed at the end of the run.',
     care: "Does not stop any service or write to its volumes, but uses the node's CPU, memory and disk. The node needs space for the archive and a second copy of the data. Each disk also needs 1 GB in reserve. On a small disk, the reserve is a tenth of its size, but at least 128 MB. If half of that reserve gets used, the test restore is aborted without a result.",
   },

@@ -23,10 +23,10 @@ it('warns of another major version, and of a tag that does not tell', async () =
     ['example.com:5000/timescaledb:2.19.1-pg17', /^(?!.*RB1470)/],
     [
       'postgres:18',
-      /does not undo: what another.*RB1470.*from major version 17 to 18.*restore \S+ --volume orders` loads/,
+      /does not undo: the data that another.*RB1470.*from major version 17 to 18.*restore \S+ --volume orders` loads/,
     ],
     ['postgis/postgis:16-3.4', /RB1470.*17 to 16.*keep the newer version/],
-    ['postgres', /RB1470.*the tags do not tell/],
+    ['postgres', /RB1470.*the tags do not show/],
   ] as const) {
     setImage(image)
     expect(await plan(), image).toMatch(warning)
@@ -83,5 +83,5 @@ it('refuses a new password in a secret or a variable until that is accepted, and
   editFile(site, 'shop/compose.yml', /POSTGRES_PASSWORD_FILE.*/, 'POSTGRES_PASSWORD: first')
   await apply()
   editFile(site, 'shop/compose.yml', 'PASSWORD: first', 'PASSWORD: second')
-  expect(await plan()).toMatch(/RB1471.*another POSTGRES_PASSWORD,/)
+  expect(await plan()).toMatch(/RB1471.*a new POSTGRES_PASSWORD,/)
 })

@@ -37,7 +37,7 @@ it('stopped engines are not healthy, and custom steps before them are part of th
   const text = readFileSync(join(cluster.folder, file), 'utf8')
   writeFileSync(join(cluster.folder, file), `${text}steps: ${JSON.stringify(steps)}\n`)
   const { out } = await cluster.run(io => apply(args, io))
-  expect(out).toMatch(/Settings +m1 to m3\n[^]*Start Docker Engine/)
+  expect(out).toMatch(/Settings +m1 to m3\n[^]*Start and enable Docker Engine/)
   expect(out).not.toContain('Later')
   expect((await cluster.run(io => apply({ ...args, dryRun: false }, io))).code).toBe(0)
   expect(cluster.simulation.hosts['w1']?.files['/etc/docker/daemon.json']?.content).toBe('{}')

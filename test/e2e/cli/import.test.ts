@@ -64,7 +64,7 @@ it('makes a drill of an experiment of Chaos Toolkit that can be planned as it is
   const result = await run({ file: experiment, out: 'drill.yml', playbook })
   expect(result.code).toBe(0)
   expect(result.out).toMatch(
-    /json:26: method\.0\.provider: not carried over: not called: .*`do: stop-containers`/,
+    /json:26: method\.0\.provider: not carried over: the provider is not called: .*`do: stop-containers`/,
   )
   expect(result.out).toMatch(/json:6: secrets: not carried over/)
   expect(result.out).toMatch(/\n18 values: \d+ carried over, \d+ converted, \d+ not carried over\n$/)
@@ -113,7 +113,7 @@ it.each([
       message: expect.stringMatching(/^grows\.yaml:\d+: aliases expand the file/) as string,
     })
     writeFileSync(join(folder, 'inside.yaml'), `${head}x: &e [*e, *e]\n`)
-    await expect(run({ file: 'inside.yaml' })).rejects.toThrow(/^inside\.yaml:\d: alias \*e stands inside/)
+    await expect(run({ file: 'inside.yaml' })).rejects.toThrow(/^inside\.yaml:\d: alias \*e is inside/)
   },
   20_000,
 )

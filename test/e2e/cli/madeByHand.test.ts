@@ -79,7 +79,7 @@ it('brings back what it can, and is at risk until the rest exists', async () => 
   const repair = await run('repair site.yml --yes --restore night')
   expect([repair.code, repair.text]).toEqual([
     21,
-    expect.stringContaining('will lack secret token, service tools_mail'),
+    expect.stringContaining('will not have secret token, service tools_mail'),
   ])
   expect(repair.text).toMatch(
     /comes back: the swarm, re-created from the playbook, with the manually created objects \(config routes, network tools_default, service tools_proxy and 1 more\)/,
@@ -94,7 +94,7 @@ it('brings back what it can, and is at risk until the rest exists', async () => 
   await succeed(site, 'runbook apply site.yml --yes')
   await run('backup create site.yml --yes')
   expect((await run('status site.yml')).text).toMatch(
-    /AT RISK.*lacks secret token, service tools_mail.*--backup night/,
+    /AT RISK.*is missing secret token, service tools_mail.*--backup night/,
   )
   getNewSwarm().secrets = ['token']
   const { text } = await succeed(site, 'runbook restore site.yml --backup night --yes-name site')

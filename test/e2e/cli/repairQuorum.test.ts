@@ -48,7 +48,9 @@ it.each([
     expect(refused.text).toContain(`to agree: ${command}`)
     expect([refused.code, refused.text.includes('Stage 2')]).toEqual([19, false])
     const agreed = await site.type(command, null)
-    expect(agreed.text).toMatch(new RegExp(`RB0865.*${names} must not start again.*${name}: done`))
+    expect(agreed.text).toMatch(
+      new RegExp(`RB0865.*${names} must not come back with the old state.*${name}: done`),
+    )
     expect((await site.type(command, null)).text).not.toContain('no host or site named')
   },
 )

@@ -122,7 +122,10 @@ describe('growing and shrinking', () => {
     const site = await shrinkOutOfReach()
     updateStorageHost(site.simulation, 'd4', { ownDisk: true })
     const { code, text } = await site.type(APPLY)
-    expect([code, text]).toEqual([15, expect.stringContaining('as a worker, after deleting its old swarm state')])
+    expect([code, text]).toEqual([
+      15,
+      expect.stringContaining('as a worker, after deleting its old swarm state'),
+    ])
     expect(Object.keys(getSimulatedDtr(site.simulation)?.members ?? {})).toHaveLength(3)
     updateStorageHost(site.simulation, 'd4', { ownDisk: false })
     await succeed(site, APPLY)

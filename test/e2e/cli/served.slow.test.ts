@@ -137,7 +137,9 @@ it('refuses to skip a migration, and changes the database before one that runs',
 it('stops the follower without the database, or names what stops', async () => {
   const site = await openShop()
   editPlaybook(site, 'stopEngine: false', 'stopEngine: true')
-  expect(await read(site, 'backup create site.yml --dry-run')).toMatch(/engine stopped \S+ m2/)
+  expect(await read(site, 'backup create site.yml --dry-run')).toMatch(
+    /Stop Docker and archive the swarm's state \S+ m2/,
+  )
   editPlaybook(site, 'stopEngine: true', 'swarmHost: m3')
   expect(await read(site, 'backup create site.yml --dry-run')).toMatch(
     /interrupts.{0,30}shop_db.{0,30} on m3/,

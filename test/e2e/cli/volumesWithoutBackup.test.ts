@@ -77,7 +77,7 @@ it.each([
   powerOff(site.simulation, 'w1')
   edit()
   expect((await site.type('runbook status wiki.yml')).text).toMatch(
-    /nly if w1 is gone for good, start with an empty blog_data/,
+    /nly if w1 is gone for good, recreate blog_data empty/,
   )
   await site.type('runbook repair wiki.yml --yes', null)
   expect(getPin()).toBe('w1')

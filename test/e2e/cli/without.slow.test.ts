@@ -92,9 +92,8 @@ it('names those that are left out already beside another dead one, and no way ou
 it('two of three managers out are refused: the whole group counts', async () => {
   await expect(plan({ ...planning, without: 'm2,m3,w2' }, cluster.io)).rejects.toMatchObject({
     exit: 'refused',
-    message: expect.stringContaining('RB0861') as string,
+    message: expect.stringMatching(/RB0861.*at most 1 of 3 members of swarm managers/) as string,
   })
-  expect(out).toMatch(/at most 1 of 3\s+members\s+of swarm\s+managers/)
 })
 
 it('everything that does not need it is done, journalled and reported', async () => {

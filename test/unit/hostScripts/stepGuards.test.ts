@@ -136,7 +136,7 @@ const patient = toShell(buildHandOverOps({ ...service, withinSeconds: 9 }, membe
 tryCases('a hand-over', { hand_over: handOver, patient }, 'touch leads; stub systemctl true', {
   'is not asked of a stopped member, even if `leader` passes there': `stub systemctl 'exit 3'; stub resign false; hand_over`,
   'is asked only of the leader': `stub resign 'rm leads'; hand_over; gone leads; hand_over`,
-  'fails with its command': `stub resign 'rm leads; false'; ends 1 hand_over; says "'leader' passes"`,
+  'fails with its command': `stub resign 'rm leads; false'; ends 1 hand_over; says "is the leader of .*'handOver' failed"`,
   'waits for an election that takes a while': `stub resign true; stub sleep 'rm leads'; patient; gone leads`,
   'fails if the member still leads': `stub resign true; ends 1 hand_over; says 'still leads'`,
 })

@@ -56,7 +56,7 @@ describe('the report names', () => {
     ['throttle', play('throttle: 1,')],
   ])('%s', (name, files) => {
     expect(importFiles({ ...play(''), ...files }).reportEntries.join('\n')).toMatch(
-      new RegExp(`^'${name}'(:| is not needed|.* is left out)`, 'm'),
+      new RegExp(`^'${name}'(:| is not needed|.* is (left out|ignored))`, 'm'),
     )
   })
 

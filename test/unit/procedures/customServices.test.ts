@@ -55,7 +55,7 @@ function observe(first: { id?: Json; leader?: Json; client?: Json }) {
 it.each([
   ['could not report its cluster id', { id: { id: 'untold', hasId: false } }, 'unknown'],
   ['could not report whether it is the leader', { leader: { passes: null } }, 'unknown'],
-  ['serves no client', { client: { passes: false } }, 'degraded'],
+  ['does not answer clients', { client: { passes: false } }, 'degraded'],
 ])('a healthy member that %s is not ok, and holds a restart back', (text, answers, state) => {
   const { member, row } = observe(answers)
   expect([row?.state, member?.unexplainedFault?.text]).toEqual([state, expect.stringContaining(text)])

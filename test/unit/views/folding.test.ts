@@ -124,8 +124,8 @@ it('counts the parts that have passed a trial, and names those that are empty or
     ['volume small', { ...passed, warning: 'the live one has more' }],
     ['volume broken', { ...passed, failure: 'cut off' }],
   ])
-  expect(describePassedRestoreTrials(results).match(/^[^:]+/gm)).toEqual([
-    '50 data parts',
+  expect(describePassedRestoreTrials(results).match(/^[^:;\n]+/gm)).toEqual([
+    '50 parts of the backup were test-restored',
     'volume empty',
     'volume small',
   ])

@@ -55,7 +55,9 @@ describe.skipIf((missing ?? whyMissing('openssl')) !== undefined)(
 
     it('is not blamed for the bucket', () =>
       expect(copy('blamed')).rejects.toMatchObject({
-        message: expect.stringMatching(`^${bucket.member}, to which ${front.member} refers`) as string,
+        message: expect.stringMatching(
+          `^${bucket.member}, to which ${front.member} redirects its clients`,
+        ) as string,
         help: expect.stringContaining('--ca FILE') as string,
       }))
 

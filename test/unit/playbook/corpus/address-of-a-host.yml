@@ -27,7 +27,7 @@ storage:
 loadBalancer:
   kind: haproxy
   hosts: [lb1, lb2]
-  address: 198.51.100.9  # ! RB0631 the address of 'lb2' itself
+  address: 198.51.100.9  # ! RB0631 already the address of host 'lb2'
   ucp: { name: ucp.example.com, port: 8443 }
   dtr:
     name: dtr.example.com

@@ -5,7 +5,7 @@ import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/
 import { built, errors, recovered } from './onSimulator.ts'
 
 it('has the registry let go of a server before it gets one of another address, as the manual does', () => {
-  const [line = ''] = storageLoss.outline.filter(entry => entry.includes('another address'))
+  const [line = ''] = storageLoss.outline.filter(entry => entry.includes('a new address'))
   const [first, second] = [line.indexOf('--nfs-storage-url ""'), line.indexOf('--nfs-storage-url URL')]
   expect(first).toBeGreaterThan(0)
   expect(second).toBeGreaterThan(first)

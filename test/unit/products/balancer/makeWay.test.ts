@@ -16,6 +16,6 @@ it('puts it back where the new one does not start: clients are served all the sa
   expect(result).toEqual({
     code: 1,
     stdout: 'stop haproxy\nstart haproxy\n',
-    stderr: 'runbook: haproxy serves again\n',
+    stderr: 'runbook: the switch failed, so haproxy was started again\n',
   })
 })

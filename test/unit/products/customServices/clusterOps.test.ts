@@ -64,6 +64,6 @@ it('founds nothing if a member has an identity, and no position', () => {
 it.each(['false', 'false | cat', 'echo -1', 'echo 9999999999999999999'])(
   'founds nothing if a position is `%s`',
   position => {
-    expect(start(['echo 1', position])).toContain("'position' of db")
+    expect(start(['echo 1', position])).toContain("'position' command of db")
   },
 )

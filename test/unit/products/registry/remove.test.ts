@@ -29,7 +29,7 @@ it('only a registry that the playbook has made is taken away, with all of its fi
   )
   expect(await remove('site')).toMatchObject({
     code: 3,
-    stderr: expect.stringMatching(/is not that of site, and stays as it is/) as string,
+    stderr: expect.stringMatching(/does not belong to site, so it is not removed/) as string,
   })
   expect(there()).toEqual([...config, registryPaths.unit])
   expect(existsSync(at('log'))).toBe(false)

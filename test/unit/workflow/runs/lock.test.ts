@@ -65,7 +65,7 @@ it('names what goes on with a run, and what goes on with a drill', async () => {
   await left('a-drill', { drill: true })
   await expect(requireUnlocked(['m1'], sessions)).rejects.toMatchObject({
     exit: 'locked',
-    help: expect.stringContaining('runbook drill resume a-drill |') as string,
+    help: expect.stringContaining('runbook drill resume a-drill. To end it: runbook drill stop') as string,
   })
 })
 
