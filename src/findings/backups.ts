@@ -53,7 +53,7 @@ export const backupsDocs = {
   RB0553: {
     severity: 'error',
     title: 'The only backup that contains the lost data is damaged',
-    why: 'Data was lost, and the only backup that contains it is damaged. `runbook backup verify` or `runbook restore` found that a file of this backup is missing, truncated or changed.',
+    why: 'Data was lost, and the only backup that contains it is damaged. `runbook backup verify FILE` or `runbook restore` found that a file of this backup is missing, truncated or changed.',
     fix: 'Replace the damaged file from another copy of the backup store. Then run `runbook backup verify FILE --backup NAME`, which clears the record of the damage. A volume or service whose own file is intact can still be restored, with `--volume` or `--service`. To continue without the data, accept the error that blocks `apply`. `runbook backup list FILE` shows which backups are recorded as damaged. They count neither as a recent backup nor towards `keep`. A dry run, a wrong key or a broken connection never marks a backup as damaged.',
   },
   RB0869: {

@@ -51,6 +51,8 @@ export type Meaning =
   | 'tooOldForEngine'
   /** A repair may also apply a playbook edit that has not been applied yet. */
   | 'editTaken'
+  /** The plan ignores a playbook edit. A refused run shows this too, since its errors are not about the edited playbook. */
+  | 'editIgnored'
   /** Another host uses, or could claim, the virtual IP address of the load balancers. */
   | 'addressClaimed'
   /** A DTR error that is expected while UCP is missing, such as a rejected login. */

@@ -62,6 +62,7 @@ export const recoveryDocs = {
   },
   RB1280: {
     severity: 'note',
+    means: 'editIgnored',
     title: 'The repair ignores a playbook edit that was never applied',
     why: 'The playbook has an edit that was never applied, and this command ignores that edit. Repairs, restores, backups, garbage collections and drills use the settings of the last `apply`, so that they do not roll out your edit as a side effect.',
     fix: "Nothing needs fixing. `runbook apply FILE` applies your playbook edit afterwards.\n\nEach host stores these settings of the last `apply` in /var/lib/runbook/applied.NAME.json: cluster members, versions, ports, node labels, the kind of load balancer and its shared IP address. They are used as long as the healthy hosts still match them.\n\nThese settings are read from the running cluster instead: the versions of UCP and DTR, DTR's image folder or NFS export, the open-source registry's NFS export, UCP's CA, and each stack's release. Everything else comes from the current playbook, such as the users of a registry host that is set up again.\n\nYour edit is used in two cases. (1) If it replaces an unreachable or wiped host, or deletes a host from `hosts`, the current lists of cluster members are used. Workers are still not promoted. (2) A restore follows the current playbook if you pass `--to`, or if the backup fits only the current playbook.",

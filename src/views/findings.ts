@@ -42,14 +42,14 @@ export const hasErrors = ({ findings }: Pick<PlanReport, 'findings'>): boolean =
 
 /**
  * Hides a plan's errors, so that they are not printed twice. The refusal that follows the plan lists them.
- * @param keepsWarnings false to also hide a refused plan's warnings and notes, which the next plan will show
+ * @param keeps selects the warnings and notes that a refused plan still shows. The next plan will show the others.
  */
-export function leaveErrorsToRefusal(report: PlanReport, keepsWarnings: boolean): PlanReport {
+export function leaveErrorsToRefusal(
+  report: PlanReport,
+  keeps: (finding: StoredFinding) => boolean,
+): PlanReport {
   if (!hasErrors(report)) return report
-  // RB1280 says that the plan ignores the user's edit. Without it, the errors would seem to be about the edited playbook.
-  const findings = report.findings.filter(
-    ({ finding }) => keepsWarnings || finding.severity === 'error' || finding.code === 'RB1280',
-  )
+  const findings = report.findings.filter(({ finding }) => finding.severity === 'error' || keeps(finding))
   return { ...report, findings, isRefusalNext: true }
 }
 

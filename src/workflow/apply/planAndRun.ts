@@ -145,7 +145,8 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
   const show = choosePlanStream(args, io)
   if (request.introduce) show(request.introduce(report, hosts.observation))
   const isDetailed = args.commands === true || args.verbose === true
-  const prepare = (shown: PlanReport): PlanReport => leaveErrorsToRefusal(shown, args.dryRun || isDetailed)
+  const prepare = (shown: PlanReport): PlanReport =>
+    leaveErrorsToRefusal(shown, finding => args.dryRun || isDetailed || means(finding, 'editIgnored'))
   if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outStyle))
   else if (args.stage && !isDetailed) {
     const markedReport = collapseNotesAndKnownWarnings(report, args.stage.knownCodes)

@@ -131,7 +131,7 @@ export async function renderPlan(
   const origin = { playbook: saved.playbook, places: saved.places, tool: saved.tool }
   switch (format) {
     case 'text':
-      return renderPlanText(refusesErrors ? leaveErrorsToRefusal(report, true) : report, style, {
+      return renderPlanText(refusesErrors ? leaveErrorsToRefusal(report, () => true) : report, style, {
         commands,
         folds: folds === true && !commands && !verbose,
         hint: 'To see commands, add --step N for one step or --commands for all.',

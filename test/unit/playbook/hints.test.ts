@@ -27,7 +27,7 @@ it.each([
   ['user: ops', "port: '70000'", /^write a whole number from 1 to 65535/],
   ['user: ops', "port: '2222'", 'write it without quotes: 2222'],
   ['user: ops', 'user: 1000', "quote it: '1000'"],
-  ['3.2.6', 'true', /all three numbers/],
+  ['3.2.6', 'true', /Full product version \(X\.Y\.Z\)/],
   ["'env:P'", 'true', /^replace the value with env:NAME/],
   ['[reg-a]', 'reg-a', 'make it a list: [reg-a]'],
   ['service: { name: nginx }', "firewall: { ports: '${{ vars.p }}' }", 'make it a list: ["${{ vars.p }}"]'],

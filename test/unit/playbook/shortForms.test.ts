@@ -75,7 +75,7 @@ describe('short forms', () => {
     [withCluster('{ m1: a, d1: b, lb1: c }', '[d2]', 'x.example'), /^6:35 RB0201/],
     [
       withCluster('{ m1: a, d1: b, lb1: c }', '[d1]', 'x.example').replace('3.2.6', '3.7'),
-      /all three numbers.*'3.2.6'$/,
+      /Full product version \(X\.Y\.Z\).*'3.2.6'$/,
     ],
     ['- hosts: all\n  tasks: []', /an Ansible playbook, `runbook import/],
     ['- { name: task, apt: { name: nginx } }', /`runbook import/],

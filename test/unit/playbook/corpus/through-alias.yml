@@ -7,7 +7,7 @@ docker:
   version: '19.03'
   install: { manager: apt, packages: ['docker-ee=5:19.03.1'] }
 ucp:
-  version: &v 19.03  # ! RB0121 all three numbers
+  version: &v 19.03  # ! RB0121 Full product version (X.Y.Z)
   managers: [m1]
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:

@@ -10,7 +10,7 @@ ucp:
   managers: [m1]
   adminPassword: env:UCP_ADMIN_PASSWORD
 dtr:
-  version: 2.10  # ! RB0121 all three numbers
+  version: 2.10  # ! RB0121 Full product version (X.Y.Z)
   externalUrl: https://dtr.example.com
   replicas:
     - host: d1
