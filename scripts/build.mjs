@@ -128,8 +128,8 @@ const { metafile, outputFiles } = await build({
   sourcesContent: false,
   plugins: [shellScripts, quickLoading],
 })
-// @noble/ciphers reads no names of its own classes, and shares a chunk with much of runbook's own code.
-const mayReadNames = input => /node_modules\/(?!@noble\/ciphers\/)/.test(input)
+// These libraries read no names of their own classes, and are in large chunks that every run loads.
+const mayReadNames = input => /node_modules\/(?!(@noble\/ciphers|smol-toml|aws4fetch|yargs)\/)/.test(input)
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
 const head = `(function (exports, require, module, __filename, __dirname, __url) {"use strict";${PROLOGUE}`
 for (const { path, text } of outputFiles) {
