@@ -33,10 +33,15 @@ async function drill(code: number, ...flags: string[]): Promise<string> {
 }
 
 /** Makes the set `night` and the drill, and has production's hosts count each packet from a spare host. */
+const NO_IPV6 = '/etc/sysctl.d/90-no-ipv6.conf'
+
 async function prepareDrill(check?: string): Promise<void> {
   const addresses = listHosts(true)
     .map(({ address }) => address)
     .join()
+  // The lab's hosts also have IPv6 addresses, which production's playbook does not name. So RB0943 refuses the drill, and advises this.
+  for (const host of listHosts(true))
+    await host.must(`echo net.ipv6.conf.eth0.disable_ipv6=1 >${NO_IPV6} && sysctl -p ${NO_IPV6}`)
   await site.done('backup', 'create', site.file, '--yes', '--backup', 'night')
   await site.done('new', 'drill', '--playbook', site.file, '--scenario', 'backup', '--hosts', addresses)
   if (check) editFile(site, 'drill.yml', '# checks:', `checks: [${check}]`)
@@ -175,8 +180,12 @@ describe.skipIf(reason !== undefined)('a shop with a public client', { timeout: 
     const { address } = site.lab.host('m1')
     const publicAddress = address.replace(/\d+$/, '200')
     await site.lab.host('m1').must(`ip address add ${publicAddress}/32 dev lo`)
-    for (const host of site.lab.hosts)
+    const certificate = readFileSync(join(site.directory, 'cert.pem'), 'utf8')
+    for (const host of site.lab.hosts) {
       await host.must(`echo '${publicAddress} shop.example.com' >>/etc/hosts`)
+      // A client with a public name verifies the certificate.
+      await host.must(`echo '${certificate}' >>/etc/ssl/certs/ca-certificates.crt`)
+    }
     await site.done('apply', site.file, '--yes')
     await site.lab.host('spare1').must('curl -fsSk --max-time 10 https://shop.example.com/')
     await prepareDrill()
