@@ -346,7 +346,7 @@ describe('a bad file is named with its host or store', () => {
   it.each(['{"cut', 'null', DEEP].map(text => [text.slice(0, 8), text]))('%s', async (_, bad) => {
     const site = await openBackedUp('shop', REGISTRY)
     const countWarnings = (text: string, file: string): number =>
-      text.split('warning: ').filter(rest => rest.startsWith(file) && rest.includes('could not tell')).length
+      text.split('warning: ').filter(rest => rest.startsWith(file) && rest.includes('cannot use it')).length
     const onHost = ['/var/lib/runbook/backups/old.json', LOSS_NOTE]
     const inStore = ['assessment.json', 'damage.json', 'papers.tar.record.json']
     for (const path of onHost) site.writeOnHosts(path, bad)
