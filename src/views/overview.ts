@@ -197,6 +197,7 @@ function formatStepList(report: PlanReport, ids: readonly StepId[]): string {
 export function describeSatisfiedSteps({ plan }: PlanReport): string {
   const stepCount = plan.steps.length
   const skippedCount = plan.without?.left.length ?? 0
+  if (stepCount + skippedCount === 0) return 'the plan has no steps'
   if (skippedCount === 0)
     return stepCount === 1 ? 'the one step is already done' : `all ${stepCount} steps are already done`
   const excludedHosts = listMissingHosts(plan)
