@@ -54,7 +54,8 @@ const subjects: { readonly [two: string]: string } = {
 }
 
 /** The vendor has removed its old manuals; their versions stay in the history of the repository. */
-const history = 'Sources in `docker/docs` link to the commit history of a page. Open the revision that matches your product version.'
+const history =
+  'Sources in `docker/docs` link to the commit history of a page. Open the revision that matches your product version.'
 
 function findings(): string {
   const groups = [...new Set(codeDocs.map(one => one.code.slice(2, 4)))]
@@ -235,8 +236,7 @@ function kindOf(schema: Schema): string {
   if (schema.enum !== undefined) return schema.enum.map(one => `\`${formatInlineYaml(one)}\``).join(', ')
   if ([schema.type].flat()[0] === 'array')
     return `list of ${schema.items === undefined ? 'anything' : kindOf(schema.items)}`
-  if (typeof schema.additionalProperties === 'object')
-    return `map of ${kindOf(schema.additionalProperties)}`
+  if (typeof schema.additionalProperties === 'object') return `map of ${kindOf(schema.additionalProperties)}`
   if (schema.oneOf !== undefined) return schema.oneOf.map(kindOf).join(' or ')
   const types = typeof schema.type === 'string' ? [schema.type] : (schema.type ?? [])
   return types.length === 0 ? (schema.title ?? 'anything') : types.join(' or ')
