@@ -56,9 +56,10 @@ export function describeRegistryTakeover(runRelease: RunRelease): void {
       })
     }
 
-    test('is healthy, its first apply changes nothing, and no request fails', () =>
+    test('is healthy, its first apply only reloads HAProxy, and no request fails', () =>
       expectNoRequestFails('status and apply', async () => {
-        expect(await planChanges(site)).toEqual([])
+        expect(await planChanges(site)).toEqual(['loadBalancer.configure'])
+        await site.done('apply', site.file, '--yes')
         await expectNothingLeft(site)
       }))
 

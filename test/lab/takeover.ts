@@ -57,7 +57,8 @@ export async function installAndTakeOverDtr(site: Site, runRelease: RunRelease):
     await site.done('apply', site.file, '--yes')
     return planned
   })
-  expect(kinds.filter(kind => !['loadBalancer.configure', 'dtr.balanceLogins'].includes(kind))).toEqual([])
+  const restartNoReplica = ['loadBalancer.configure', 'dtr.balanceLogins', 'storage.guard']
+  expect(kinds.filter(kind => !restartNoReplica.includes(kind))).toEqual([])
   console.info(kinds, tell('this version took over', pulls))
   await expectNothingLeft(site)
   expect(pulls.failed).toEqual([])
