@@ -32,9 +32,9 @@ async function drill(code: number, ...flags: string[]): Promise<string> {
   return (err + out).replaceAll(/\s+/g, ' ')
 }
 
-/** Makes the set `night` and the drill, and has production's hosts count each packet from a spare host. */
 const NO_IPV6 = '/etc/sysctl.d/90-no-ipv6.conf'
 
+/** Makes the set `night` and the drill, and has production's hosts count each packet from a spare host. */
 async function prepareDrill(check?: string): Promise<void> {
   const addresses = listHosts(true)
     .map(({ address }) => address)
@@ -102,6 +102,8 @@ describe.skipIf(reason !== undefined)('the shop on a spare host', { timeout: 1_8
   beforeAll(async () => {
     site = await raiseShop({ without: ['m2', 'm3'], spare: ['spare1'] })
     site.set('swarm.managers', ['m1'])
+    // `spoilSet` edits the text of the dump. The shop with a public client keeps its backups encrypted.
+    site.remove('backup.encrypt')
     await site.done('apply', site.file, '--yes')
     await ask('m1', 'create table coupons as select 1; insert into orders_1 select generate_series(-500, -1)')
     await prepareDrill('{ name: An order is taken, run: "curl -fsS --retry 9 http://127.0.0.1:8000/" }')
