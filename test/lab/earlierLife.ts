@@ -11,8 +11,8 @@ export async function occupyPort(host: LabHost, port: number): Promise<void> {
 
 /** Each of the first three leaves the registry's user and group half taken, in another way. */
 const traces = [
-  // A person has the number 5000, and no group has.
-  `useradd --uid 5000 --gid users --create-home carol
+  // An account has the number 5000, and no group has. With a login shell, it would make `apply` refuse the registry (RB1056).
+  `useradd --uid 5000 --gid users --create-home --shell /usr/sbin/nologin carol
 tar -C /usr/bin -cf - busybox | docker import - old/registry:1
 docker run --name registry --network none old/registry:1 /busybox true`,
   // Groups have the names, with other numbers.
