@@ -21,7 +21,7 @@ export const customServiceRulesDocs = {
   RB1424: {
     severity: 'warning',
     acceptable: true,
-    title: 'An included file declares a clustered service, but its hosts are not known in advance',
+    title: 'An included file declares a service whose hosts are not known yet',
     why: "An included file declares a clustered service, and runbook cannot keep its restarts from breaking the quorum. To do that, runbook must know the service's hosts before it contacts any host. But the `uses` step that includes the file depends on values read from the hosts: its `when`, `forEach` or `with` refers to `machine` or `facts`.",
     fix: "Select the step's hosts with the `hosts` key instead, or declare the service under `services` in the playbook itself.",
   },

@@ -83,7 +83,7 @@ export const customStepsDocs = {
   RB0912: {
     severity: 'note',
     means: 'skippedStep',
-    title: 'A step is skipped, because its `before` or `after` step is not in this plan',
+    title: 'A step is skipped, since the plan has no step that it is tied to',
     why: 'A step is skipped, because its `before` or `after` key names a type of step that this plan does not contain.',
     fix: 'No action is needed if the step should be skipped. Otherwise name the product (such as UCP) instead of a step type, because the product is part of every plan.',
   },
@@ -128,19 +128,19 @@ export const customStepsDocs = {
   },
   RB0920: {
     severity: 'error',
-    title: "A command in the playbook's `facts:` section failed or gave unusable output",
+    title: "A command under `facts:` failed, or gave unusable output",
     why: 'A command under `facts:` in the playbook failed, or its output does not have the declared `format`. Steps that use its result cannot be planned for that host.',
     fix: 'Correct the command, or add a `default` to its entry under `facts:`, which is used on hosts where the command fails.',
   },
   RB0921: {
     severity: 'error',
-    title: "A step uses a value from the playbook's `facts:` section before it is available",
+    title: "A step uses a value from `facts:` before that value is available",
     why: "A step uses a value from the playbook's `facts:` section before runbook has read it from the host. An entry with the key `after` is read only during the run, once the step named there has finished. Earlier steps cannot use the value, and neither can paths and names, which the plan must know in advance.",
     fix: "Move the step after the step that the `facts:` entry names in `after`. Use the value only in `forEach`, `when`, a command's argv, env and stdin, an `http` request, a file's content, a template's variables or a message. Only `forEach`, `when`, `assert` and messages can compute with the value. `startTime()` is also unknown until the run: you can insert it into text, but not compare it or compute with it. A `forEach` loop over a value that is read during the run runs separately on each host, and its `item` has the same limits as that value. Such a loop cannot be nested, be in a group with `retries`, or be under `rescue` or `always`. Its steps cannot select their own hosts, use `onChange`, or stop a cluster member.",
   },
   RB0922: {
     severity: 'note',
-    title: 'Hosts keep getting traffic from the load balancer while they are being changed',
+    title: 'Hosts stay in the load balancer while they are being changed',
     why: 'A group of steps changes its hosts in batches (`atOnce`), but does not set `drain`. The load balancer therefore keeps sending clients to a host while it is being changed.',
     fix: 'Write `drain: true` on the group: each host leaves the load balancer before its first change and comes back after the last step. To keep the hosts in the load balancer on purpose, write `drain: false`.',
   },
@@ -188,7 +188,7 @@ export const customStepsDocs = {
   },
   RB0961: {
     severity: 'warning',
-    title: 'The plan cannot pin the branch to a commit, because git is not installed on the host yet',
+    title: 'The branch cannot be pinned to a commit, as the host has no git yet',
     why: 'The plan cannot look up the newest commit of the git branch, because git is not installed on the host yet. The step checks out whichever commit is newest when it runs, so hosts may end up with different commits.',
     fix: 'No action is needed if an earlier step installs git. To review the commit first, apply only the git installation with `--only`, or name the commit under `version`.',
   },
@@ -231,7 +231,7 @@ export const customStepsDocs = {
   RB0967: {
     severity: 'error',
     isRisk: true,
-    title: 'An expression compares a secret during planning, when its value is not known',
+    title: 'An expression compares a secret before its value is known',
     why: "An expression or template compares a secret with another value during planning. runbook does not read secrets while it plans, so the two would never be equal. Secrets can be compared only in a step's `when` condition or in an `assert`.",
     fix: 'Write two steps, and choose between them with `when`. To test only whether a secret is set, use an empty string to mean "no secret", and compare with `""`.',
     acceptable: true,

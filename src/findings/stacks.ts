@@ -35,7 +35,7 @@ export const stackRulesDocs = {
     severity: 'error',
     isRisk: true,
     acceptable: true,
-    title: 'A stack variable has no value, or is a secret reference that would not be resolved',
+    title: 'A stack variable has no value, or is a reference to a secret',
     why: 'A variable in a Compose file has no value, so Docker would silently use an empty string; runbook reads neither your environment nor `.env`. This error also appears if a value under `variables` looks like a secret reference, such as `env:NAME`. The service would get that literal text instead of the secret.',
     fix: 'For a secret, write `secretVariables: { NAME: env:NAME }`. Set any other value under `variables`, or as a default in the file: `${NAME:-value}`. For a variable that may be empty, write `${NAME:-}`.',
   },

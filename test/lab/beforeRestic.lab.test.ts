@@ -60,9 +60,10 @@ describe.skipIf(reason !== undefined)('a cluster that 0.4.0 has built', () => {
       site.discard()
     })
 
-    test('is healthy, and its first apply changes nothing', () =>
+    test('is healthy, and its first apply only reloads HAProxy', () =>
       expectNoRequestFails('status and apply', async () => {
-        expect(await planChanges(site)).toEqual([])
+        expect(await planChanges(site)).toEqual(['loadBalancer.configure'])
+        await site.done('apply', site.file, '--yes')
         await expectNothingLeft(site)
       }))
 

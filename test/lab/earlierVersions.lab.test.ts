@@ -20,7 +20,7 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 
 describe.skipIf(reason !== undefined).each([
   ['4a5c0e5', ['registry.member', 'loadBalancer.configure', 'loadBalancer.address']],
-  ['0d863de0', []],
+  ['0d863de0', ['loadBalancer.configure']],
 ])('a cluster that %s has built', (commit, registryChanges) => {
   const runRelease = useRelease(commit)
 

@@ -12,8 +12,8 @@ else
   case $position in
   '') position=empty
     id=$(timeout -k 1 @COMMAND_TIMEOUT_SECONDS@ sh -c "$identity_command" </dev/null 2>/dev/null) || id=
-    [ -z "$id" ] || fail "'position' of $name prints nothing, although 'identity' shows that this member has data" ;;
-  *[!0-9]* | ???????????????????*) fail "'position' of $name must print nothing, or a whole number of at most 18 digits" ;;
+    [ -z "$id" ] || fail "the 'position' command of $name prints nothing, although 'identity' shows that this member has data" ;;
+  *[!0-9]* | ???????????????????*) fail "the 'position' command of $name must print nothing, or a whole number of at most 18 digits" ;;
   esac
 fi
 systemctl daemon-reload; systemctl reset-failed $units 2>/dev/null

@@ -21,7 +21,7 @@ it('fills in constants as they are, and refuses a script whose constant is missi
   const script = 'rm -rf @paths.old@/"$@" @COUNT@'
   expect(fillConstants(script, { paths: { old: '$&' }, COUNT: 0 })).toBe('rm -rf $&/"$@" 0')
   expect(() => fillConstants(script, { paths: {}, COUNT: 0 })).toThrow('@paths.old@')
-  expect(() => fillConstants(script, { paths: { old: '/a' } })).toThrow('pass COUNT')
+  expect(() => fillConstants(script, { paths: { old: '/a' } })).toThrow('placeholder @COUNT@')
 })
 
 // dash runs no EXIT trap when a signal ends it, and these files may hold secrets.

@@ -56,7 +56,7 @@ describe('facts of UCP', () => {
     const probe = config?.probe(args)
     expect(JSON.stringify(probe?.argv)).not.toContain('env:X')
     expect(JSON.stringify(probe?.stdin)).toContain('{"secret":"env:X"}')
-    expect(() => config?.probe({ ...args, password: 'plain' })).toThrow('{secret}')
+    expect(() => config?.probe({ ...args, password: 'plain' })).toThrow('not a reference to a secret')
   })
 
   it('tells authority and certificates', () => {
