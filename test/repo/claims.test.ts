@@ -43,9 +43,9 @@ it.each<[claim: string, pattern: RegExp, files: string[]]>([
     ['cli/sandbox/io.ts', 'workflow/observe/connect.ts'],
   ],
   [
-    "only the program's own files are evaluated as code",
+    "only the program's own files, and the name `gc`, are evaluated as code",
     /(?<![\w.])eval\(|\bFunction\(|node:vm/,
-    ['cli/bundled.ts', 'cli/codeCache.ts', 'team/dbos.ts'],
+    ['cli/bundled.ts', 'cli/codeCache.ts', 'hosts/deadBuffers.ts', 'team/dbos.ts'],
   ],
 ])('%s', (_, pattern, files) => {
   expect(listFilesWith(pattern)).toEqual(files)

@@ -20,3 +20,13 @@ it('V8 collects the buffers of counted bytes at least every 16 MiB, and others l
   expect(countYoungCollections(true)).toBeGreaterThanOrEqual(16)
   expect(countYoungCollections(false)).toBeLessThan(16)
 })
+
+it('leaves the flags of V8 as they were, so that the code cache stays valid', () => {
+  const script = `import { cachedDataVersionTag } from 'node:v8'
+    import { countDeadBuffers } from '${MODULE}'
+    const before = cachedDataVersionTag()
+    countDeadBuffers(1e8)
+    process.stdout.write(String(cachedDataVersionTag() === before))`
+  const args = ['--input-type=module', '--eval', script]
+  expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).toBe('true')
+})
