@@ -60,7 +60,7 @@ export async function benchVolumes(
       values: results.map(({ [work]: { own, peer } }) => own.seconds / peer.seconds),
       beside: [
         ['processor time', results.map(({ [work]: { own, peer } }) => own.cpuSeconds / peer.cpuSeconds)],
-        ...(work === 'write' ? [['memory in MB', results.map(one => one.peakMb)] as const] : []),
+        ...(work === 'write' ? [['memory in MiB', results.map(one => one.peakMb)] as const] : []),
       ],
     })
     const listGrowth = (measureOf: (result: (typeof large)[number]) => number) =>
