@@ -128,13 +128,13 @@ export const customStepsDocs = {
   },
   RB0920: {
     severity: 'error',
-    title: "A command under `facts:` failed, or gave unusable output",
+    title: 'A command under `facts:` failed, or gave unusable output',
     why: 'A command under `facts:` in the playbook failed, or its output does not have the declared `format`. Steps that use its result cannot be planned for that host.',
     fix: 'Correct the command, or add a `default` to its entry under `facts:`, which is used on hosts where the command fails.',
   },
   RB0921: {
     severity: 'error',
-    title: "A step uses a value from `facts:` before that value is available",
+    title: 'A step uses a value from `facts:` before that value is available',
     why: "A step uses a value from the playbook's `facts:` section before runbook has read it from the host. An entry with the key `after` is read only during the run, once the step named there has finished. Earlier steps cannot use the value, and neither can paths and names, which the plan must know in advance.",
     fix: "Move the step after the step that the `facts:` entry names in `after`. Use the value only in `forEach`, `when`, a command's argv, env and stdin, an `http` request, a file's content, a template's variables or a message. Only `forEach`, `when`, `assert` and messages can compute with the value. `startTime()` is also unknown until the run: you can insert it into text, but not compare it or compute with it. A `forEach` loop over a value that is read during the run runs separately on each host, and its `item` has the same limits as that value. Such a loop cannot be nested, be in a group with `retries`, or be under `rescue` or `always`. Its steps cannot select their own hosts, use `onChange`, or stop a cluster member.",
   },
