@@ -40,14 +40,14 @@ it('names the whole way to another storage in the first refusal', async () => {
   expect(request(site, 'pull', 'team/app:1')).toBe(true)
 })
 
-it('switches the storage of a registry without images, and needs no backup for that', async () => {
+it('does not switch the storage of a registry without images, which could get a push meanwhile', async () => {
   const site = await installForTest('dtr-ha', '')
   getSimulatedDtr(site.simulation)?.repositories.splice(0)
   editPlaybook(site, '/export/dtr', '/export/new')
-  expect((await site.type(APPLY)).text).toMatch(/`moveImages: true` under `dtr`\. To keep/)
   editPlaybook(site, /^dtr:/m, 'dtr:\n  moveImages: true')
-  await succeed(site, APPLY)
-  expect(JSON.stringify(getSimulatedDtr(site.simulation)?.storage)).toContain('/export/new')
+  const { code, text } = await site.type(APPLY)
+  expect([code, text]).toEqual([12, expect.stringMatching(/RB0858.*has no repository.*read-only/)])
+  expect(JSON.stringify(getSimulatedDtr(site.simulation)?.storage)).toContain('/export/dtr')
 })
 
 it('offers one command after a host is lost during a run, and status agrees', async () => {

@@ -61,8 +61,6 @@ export interface DtrChanges {
   readonly migrationOrder: 'first' | 'last' | undefined
   /** The new storage, if the plan copies the images there before the switch. */
   readonly movesImagesTo: DirectStorage | undefined
-  /** True if the playbook asks to move the images, and DTR reports no repository. The switch then needs no copy and no backup. */
-  readonly switchesEmptyRegistry: boolean
   /**
    * Ids of the DTR replicas that cannot reach the object store. The fix is to configure DTR's storage again.
    * That could erase image tags, so the list is empty once DTR has images.
@@ -152,9 +150,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
       return isUnchanged ? [] : [{ id, httpPort, httpsPort }]
     }),
     migrationOrder: migratesStorage ? migrationOrder : undefined,
-    movesImagesTo:
-      movesImages && !settings?.empty ? toDirectlyAccessibleStorage(topology.storage) : undefined,
-    switchesEmptyRegistry: movesImages && settings?.empty === true,
+    movesImagesTo: movesImages ? toDirectlyAccessibleStorage(topology.storage) : undefined,
     idsCutOffFromStorage:
       isObjectStore(topology.storage) && settings?.empty
         ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
@@ -184,7 +180,7 @@ export function findMoveObstacle(
   if (storage.kind === 'local') return 'DTR cannot switch back to local disk storage'
   if (!canMigrateStorage(version, storage))
     return `DTR ${version} erases every tag when its storage is switched; upgrade to ${minVersionKeepingTags(storage)} or later first`
-  if (settings?.empty) return undefined
+  if (settings?.empty) return 'the registry has no repository'
   if (oldKind === 'local' && members.length > 1) return 'each replica has images on its own disk'
   const target = toDirectlyAccessibleStorage(storage)
   if (['local', 'path', 'nfs'].includes(oldKind)) return explainWhyStorageCannotBeCopied('folder', target)

@@ -105,8 +105,7 @@ function buildMigrateStorageStep(
   const { contactReplica, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
-  const isEmpty = context.changes.switchesEmptyRegistry
-  const query = moved || isEmpty ? undefined : queryStorageCopyComparison(target, contactReplica)
+  const query = moved ? undefined : queryStorageCopyComparison(target, contactReplica)
   const copyQuery =
     query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
@@ -123,7 +122,6 @@ function buildMigrateStorageStep(
     (moved ?? copyQuery)
       ? 'first checks that every file is there'
       : 'the playbook says that the files were copied'
-  const stillEmpty = isEmpty ? [{ ...dtrSettingsQuery(context, contactReplica), is: { empty: true } }] : []
   return {
     ...defaults,
     // Tell the planner that `dtr reconfigure` resets the UCP address that DTR uses for logins.
@@ -132,12 +130,8 @@ function buildMigrateStorageStep(
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
     title: `Move the registry to ${describeStorage(buildStorageLocationSettings(target))}`,
-    notes: [isEmpty ? 'the registry has no images, so nothing is copied' : `keeps the tags; ${copyNote}`],
-    requires: [
-      ...defaults.requires,
-      ...stillEmpty,
-      ...(moved ?? (copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : [])),
-    ],
+    notes: [`keeps the tags; ${copyNote}`],
+    requires: [...defaults.requires, ...(moved ?? (copyQuery ? [{ ...copyQuery, is: { missing: 0 } }] : []))],
     run: [
       ...(compareAll
         ? [{ exec: compareAll, timeoutSeconds: COMPARE_TIMEOUT_SECONDS, failsOn: '^missing=[1-9]' }]
@@ -155,7 +149,7 @@ function buildMigrateStorageStep(
       },
       imagesIntact,
     ],
-    risk: isEmpty ? 'interrupts' : 'irreversible',
+    risk: 'irreversible',
   }
 }
 

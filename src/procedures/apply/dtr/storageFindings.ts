@@ -64,7 +64,6 @@ export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] 
       ...checkReadOnlyMode(settings, contactReplica.host),
     ]
   if (changes.movesImagesTo) return checkImageMove(observed, changes.movesImagesTo, facts)
-  if (changes.switchesEmptyRegistry) return []
   const mismatch = reportOtherStorage(
     settings.storage,
     target,
@@ -106,9 +105,8 @@ function adviseOnMove(observed: ObservedDtr, settings: SettingsAnswer): string {
     obstacle === undefined
       ? 'to move the images, write `moveImages: true` under `dtr`'
       : `\`dtr.moveImages\` cannot move the images: ${obstacle}. To move them by hand, ${COPY_BY_HAND}`
-  const hasNothingToLose = obstacle === undefined && settings?.empty
   const hasBackup = isAccepted(topology, 'RB0869') || describeNewestBackup(topology, facts).is === 'fresh'
-  if (hasNothingToLose || hasBackup) return move
+  if (hasBackup) return move
   return `${move}. The switch cannot be undone, so it also needs a backup: ${describeHowToBackUp(topology)}`
 }
 
