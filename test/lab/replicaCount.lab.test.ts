@@ -71,6 +71,8 @@ describe.skipIf(reason !== undefined)("DTR's number of replicas changes, on real
       "docker info --format '{{.Swarm.LocalNodeState}}'; docker ps --all --quiet --filter name=ucp- --filter name=dtr-"
     expect(await lab.host('d4').must(describeRemains)).toBe('inactive')
     expect(await lab.host('d5').must(describeRemains)).not.toMatch(/^inactive/)
+    expect(await lab.host('d3').must('systemctl list-unit-files')).toContain('share-guard')
+    expect(await lab.host('d4').must('systemctl list-unit-files')).not.toContain('share-guard')
   })
 
   test('three become five again, with the same machines', async () => {

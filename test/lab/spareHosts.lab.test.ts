@@ -273,6 +273,7 @@ describe.skipIf(reason !== undefined)('DTR on spare hosts', { timeout: 3_000_000
     console.info(tell('drills run', pulls))
     expect(pulls.failed).toEqual([])
     await expectNoTrace()
+    expect(await site.lab.host('spare2').must('systemctl list-unit-files')).not.toContain('share-guard')
   })
 
   test('a set that lacks a layer fails the drill, also in a storage that had it', async () => {

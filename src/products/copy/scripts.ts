@@ -1,5 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import { quote } from '../../plan/quote.ts'
+import { removeGuardScript } from '../storage/share.ts'
 
 /**
  * Address prefix for testing the firewall rules that isolate a copy of a cluster. RFC 2544 reserves this range for network tests.
@@ -25,7 +26,7 @@ export const noteUnfinishedScript =
 export const probeScript = embedScript('products/copy/probe.sh', { PROBE_NETWORK })
 const abortScript = embedScript('hosts/protocol/abort.sh')
 export const claimScript = embedScript('products/copy/claim.sh', { ABORT_JOB: quote(abortScript) })
-export const wipeScript = embedScript('products/copy/wipe.sh')
+export const wipeScript = embedScript('products/copy/wipe.sh', { REMOVE_GUARD: quote(removeGuardScript) })
 const STORAGE = embedScript('products/copy/storage.sh')
 export const storageScript = `exec unshare --mount sh -c ${quote(STORAGE)} "$0" "$@"`
 export const releaseScript = `{ [ ! -e ${CUT_OFF_FILE} ] || ${END_CUT_OFF}; } && rm -rf /var/lib/runbook/copy`

@@ -33,6 +33,7 @@ if has_engine; then
   fi
   . ../docker/freeGossipPort.sh
 fi
+sh -c @REMOVE_GUARD@ || exit
 for folder; do
   [ -d "$folder" ] || continue
   is_claimed "$folder" || fail "$folder is not the empty folder that the drill reserved, so it is not wiped"

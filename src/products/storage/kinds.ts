@@ -33,7 +33,7 @@ export const storageStepKinds: readonly KindDoc[] = [
   {
     kind: 'storage.unguard',
     title: "Remove the mount check for DTR's shared folder",
-    when: 'DTR moves from a path to another kind of storage, or the cluster is reset.',
+    when: 'DTR moves from a path to another kind of storage, or the cluster is reset. A replica that leaves loses the check as part of its removal.',
     does: 'Removes runbook-share-guard.service and its files.',
     care: 'Interrupts nobody.',
   },

@@ -45,7 +45,8 @@ WantedBy=docker.service
 export const enableGuardScript = embedScript('products/storage/enableGuard.sh', { guardPaths, GUARD_UNIT })
 
 /** The script goes last: as long as it exists, a later run knows that the removal is unfinished. */
-export const removeGuardScript = `systemctl stop ${GUARD_UNIT} 2>/dev/null
+export const removeGuardScript = `[ -e ${guardPaths.script} ] || exit 0
+systemctl stop ${GUARD_UNIT} 2>/dev/null
 rm -f ${guardPaths.link} ${guardPaths.unit} ${guardPaths.settings} ${guardPaths.stopped} && systemctl daemon-reload && rm -f ${guardPaths.script}`
 
 export const stopReplicaScript = `${embedScript('products/storage/stopServing.sh')}

@@ -153,6 +153,19 @@ it('guards a running cluster without a restart, until a reset', async () => {
   expect(listGuardFiles()).toEqual([])
 })
 
+it('takes the guard off a host that is no longer a replica', async () => {
+  const site = await installOnPath()
+  const listGuarded = () =>
+    ['d1', 'd2', 'd3'].filter(host =>
+      Object.values(guardPaths).some(path => site.simulation.hosts[host]?.files[path]),
+    )
+  editPlaybook(site, '- host: d3', '- host: w1')
+  editPlaybook(site, 'workers: [w1, w2]', 'workers: [d3, w2]')
+  expect(listGuarded()).toEqual(['d1', 'd2', 'd3'])
+  await succeed(site, 'runbook apply dtr-ha.yml --yes --prune')
+  expect(listGuarded()).toEqual(['d1', 'd2'])
+})
+
 it('brings a member of the open-source registry back to its export', async () => {
   const site = await installForTest(
     'registry-ha',

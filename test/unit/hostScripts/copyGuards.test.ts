@@ -44,6 +44,9 @@ put data/a rows; ends 3 share; says 'the share nas:/live'; stub df 'echo; echo /
     grep -B 1 -x 'restart docker' called | grep -qx 'reset-failed docker'`,
   'has its engine restarted if that keeps the gossip port of the former swarm': `stub systemctl 'echo "$*" >>/host/called'; stub sleep ''
     stub grep 'case $* in */proc/net/tcp*) ;; *) exec /bin/grep "$@" ;; esac'; claim; wipe; grep -qx 'restart docker' called`,
+  "loses the mount check of the copy's DTR": `put /etc/runbook/share-guard.sh loop; put /etc/systemd/system/runbook-share-guard.service unit
+stub systemctl 'echo "$*" >>/host/called'; claim; wipe; grep -qx 'stop runbook-share-guard.service' called
+gone /etc/runbook/share-guard.sh /etc/systemd/system/runbook-share-guard.service`,
   'is not wiped without a claim': 'put volumes/db rows; ends 3 wipe; has volumes/db rows',
   "is not wiped by another's claim": `put /var/lib/runbook/copy/claim 'other drill'; put volumes/db rows; ends 3 wipe; has volumes/db rows`,
   'is not claimed with a volume': `put volumes/db rows; ends 3 claim; says 'volume db'`,

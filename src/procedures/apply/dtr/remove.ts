@@ -19,6 +19,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { assertNotMemberScript, removeListedScript } from '../../../products/dtr/scripts.ts'
 import { waitForPeers } from '../../upgrade/inService.ts'
+import { listRemoveGuardOps } from '../storage/guard.ts'
 import { type DtrContext, hasId } from './context.ts'
 import {
   buildPullInstallerImageOp,
@@ -57,6 +58,8 @@ export function buildRemoveReplicasStep(
   const hosts = members.map(({ host }) => host).filter(host => host !== undefined)
   const notMemberChecks = ids.map(id => buildNotMemberCheck(context, id))
   const healthyChecks = healthyIds.map(id => buildMemberHealthyCheck(context, contactReplica, id))
+  const goal = members.flatMap(member => buildRemovalGoal(context, member))
+  const reachableHosts = hosts.filter(host => goal.some(check => check.host === host))
   return {
     id: `dtr.remove@${contactReplica.host}:${ids.join(',')}`,
     kind: 'dtr.remove',
@@ -69,10 +72,12 @@ export function buildRemoveReplicasStep(
     run: [
       ...hosts.flatMap(host => takeOutOfBalancers(topology, facts, host)),
       buildPullInstallerImageOp(context),
+      // Once the replica is gone, no later plan would look at its host. So the mount check must go first.
+      ...listRemoveGuardOps(topology, facts, reachableHosts),
       { exec: buildRepeatableRemoveCommand(context, ids), ...installerOpDefaults },
       { await: [...notMemberChecks, ...healthyChecks], withinSeconds: 600 },
     ],
-    goal: members.flatMap(member => buildRemovalGoal(context, member)),
+    goal,
     withinSeconds: 120,
     risk: 'irreversible',
     // Repeating the removal is safe, because the step first checks whether the replicas are already gone.

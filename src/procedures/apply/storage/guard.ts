@@ -7,7 +7,9 @@ import { findShareFolder, shareQuery } from '../../../diagnosis/lostShare.ts'
 import { findDtrSettings } from '../../../diagnosis/lostStorage.ts'
 import { scriptOp } from '../../../os/scriptCall.ts'
 import { stepDefaults } from '../../../os/steps.ts'
-import type { HostName, Step, StepId } from '../../../plan/step.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
+import type { Topology } from '../../../playbook/topology.ts'
 import { asDtrTopology } from '../../../products/dtr/queries.ts'
 import {
   enableGuardScript,
@@ -26,19 +28,20 @@ const guardStep = {
   takes: { p50Seconds: 1, p90Seconds: 5 },
 } as const
 
+const removeGuardOp = scriptOp(removeGuardScript, 'runbook-share-unguard', [], 60)
+
 /**
  * If DTR keeps its images in a shared folder, installs the systemd unit that keeps a replica from serving without that folder.
  * Removes the unit when DTR switches to another kind of storage.
  * @param needs the steps that test the shared folder, which must run first
  */
 export function planShareGuard({ topology, facts }: Context, needs: readonly StepId[]): readonly Step[] {
-  const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return []
+  if (!asDtrTopology(topology)) return []
   const folder = findShareFolder(topology)
-  if (folder === undefined) {
-    const leavesPath = findDtrSettings(dtrTopology, facts)?.storage?.['kind'] === 'path'
-    return leavesPath ? replicaHosts(topology).map(host => buildRemoveGuardStep(host, needs)) : []
-  }
+  if (folder === undefined)
+    return usesFolderNow(topology, facts)
+      ? replicaHosts(topology).map(host => buildRemoveGuardStep(host, needs))
+      : []
   return replicaHosts(topology).map((host): Step => {
     const files = [
       draftWorldReadableFile(guardPaths.script, guardScript, host),
@@ -68,6 +71,21 @@ export const removeShareGuard: StepPlanner = ({ topology, after }) =>
     ? replicaHosts(topology).map(host => buildRemoveGuardStep(host, after))
     : []
 
+/** Removes the guard from those of `hosts` that the playbook no longer lists as replicas. */
+export function listRemoveGuardOps(
+  topology: Topology,
+  facts: Facts,
+  hosts: readonly HostName[],
+): readonly Op[] {
+  if (findShareFolder(topology) === undefined && !usesFolderNow(topology, facts)) return []
+  return hosts.filter(host => !replicaHosts(topology).includes(host)).map(on => ({ ...removeGuardOp, on }))
+}
+
+function usesFolderNow(topology: Topology, facts: Facts): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  return dtrTopology !== undefined && findDtrSettings(dtrTopology, facts)?.storage?.['kind'] === 'path'
+}
+
 function buildRemoveGuardStep(host: HostName, needs: readonly StepId[]): Step {
   return {
     ...guardStep,
@@ -76,7 +94,7 @@ function buildRemoveGuardStep(host: HostName, needs: readonly StepId[]): Step {
     title: `Remove the mount check for DTR's shared folder on ${host}`,
     host,
     needs,
-    run: [scriptOp(removeGuardScript, 'runbook-share-unguard', [], 60)],
+    run: [removeGuardOp],
     goal: [{ fact: 'os.file', host, args: { path: guardPaths.script }, is: null }],
   }
 }
