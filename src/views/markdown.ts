@@ -67,11 +67,15 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
   const findings = listFindings(report, showsAllDetails)
   const errors = findings.filter(({ severity }) => severity === 'error')
   const summary = summarizeChanges(report)
+  // The summary says what the plan does, and the edit what was typed. They mostly agree, so only one opens the comment.
+  const [opening, ...editAsContext] = [
+    ...(summary === '' ? [] : [`**${escapeMarkdown(summary)}**`]),
+    ...(report.edit === undefined ? [] : [escapeMarkdown(report.edit)]),
+  ]
   const paragraphs = [
     [
       renderHeadline(report),
-      ...(summary === '' ? [] : [`**${escapeMarkdown(summary)}**`, '']),
-      ...(report.edit === undefined ? [] : [escapeMarkdown(report.edit), '']),
+      ...(opening === undefined ? [] : [opening, '']),
       ...renderRefusal(errors, rows),
       ...renderImpacts(report, rows),
     ],
@@ -88,6 +92,7 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
     ...programs
       .list()
       .map(({ name, text }) => renderCollapsible(`Shell program ${name}`, renderCodeBlock('sh', text))),
+    editAsContext,
     renderFooter(report, options),
   ]
   return `${paragraphs.flatMap(lines => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')}\n`

@@ -29,7 +29,7 @@ export const stepDescriber: StepDescriber = {
   },
   isPermanent: ({ kind }) => docsByKind.get(kind)?.permanent === true,
   isRemoval,
-  removesMember: ({ kind }) => /^(dtr\.remove|ucp\.sweep|(ucp|swarm)\.(leave|strikeLeft))$/.test(kind),
+  removesMember: ({ kind }) => /^(dtr\.remove|ucp\.sweep|(ucp|swarm)\.(leave|strike|strikeLeft))$/.test(kind),
   summarize: summarizePlan,
   playbookCommands: step =>
     comesFromPlaybook(step)
