@@ -15,6 +15,7 @@ import {
   type DrillMode,
   drillModes,
   type ProcedureRecord,
+  isSimulatedMode,
 } from '../plan/drill.ts'
 import { type Diagnostic, hasErrors } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
@@ -195,8 +196,7 @@ export function listProcedureRecords({ drill, procedureByPhase }: ValidDrill): r
 /** Makes a drill on real hosts use the playbook as it was last applied, so that its recoveries do not apply pending edits. */
 export async function withLastAppliedPlaybook(original: ValidDrill, io: Io): Promise<ValidDrill> {
   const { mode, title } = original.drill
-  const isSimulated = mode === 'rehearse' || mode === 'tabletop'
-  if (isSimulated || original.spare) return original
+  if (isSimulatedMode(mode) || original.spare) return original
   const lastApplied = await readPlaybookWithoutUnappliedEdits(original.playbook, io)
   const { file: drillFile } = loadDrill(original.path)
   const isPlaybookUnedited = lastApplied.topology === original.playbook.topology

@@ -13,6 +13,9 @@ import type { AnswerType } from './answers.ts'
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
 export type DrillMode = (typeof drillModes)[number]
 
+/** True if a drill in this mode contacts no host. */
+export const isSimulatedMode = (mode: DrillMode): boolean => mode === 'rehearse' || mode === 'tabletop'
+
 /**
  * What a drill can test with repeated requests to measure availability: a registry ('pull', 'push', 'metadata'), an application
  * ('url'), or a service under `services:` ('read', 'write').

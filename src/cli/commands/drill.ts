@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { isSimulatedMode } from '../../plan/drill.ts'
 import { dirname, resolve } from 'node:path'
 import { adviseIfInterrupted } from '../../adapters/terminal/changeLog.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
@@ -148,7 +149,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
       // If injected faults may still be active on the hosts, first suggest `runbook drill stop` to undo them.
       `${state.ended === undefined || state.faults.length > 0 ? `${stop} undoes the active faults; then ` : ''}${formatCommand({ verb: 'recover', file: record.playbook })} shows what is left to repair; ${runAnew}`,
     )
-  if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
+  if (isSimulatedMode(record.drill.mode))
     throw new CommandError(
       'usage',
       `${at.id} ran in the mode '${record.drill.mode}', so there is nothing to resume`,
@@ -188,7 +189,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
  * hosts that were unlocked.
  */
 async function releaseLocksOfDrill({ at, record }: SavedDrill, io: Io): Promise<number> {
-  if (['rehearse', 'tabletop'].includes(record.drill.mode) || !existsSync(record.playbook)) return 0
+  if (isSimulatedMode(record.drill.mode) || !existsSync(record.playbook)) return 0
   rememberFlagsOfDrill(record)
   const { playbook, sessions } = await connectToPlaybookHosts(record.playbook, io)
   const { plan } = compilePlanOffline(playbook.topology, playbook.digest, products)
@@ -315,7 +316,7 @@ async function executeDrill(
       : wrapForTerminal(reports.summary, io),
   )
   if (outcome !== 'stopped') io.err(`report: ${reports.location}\n`)
-  if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
+  if (!isSimulatedMode(drill.mode))
     io.err(
       loaded.spare
         ? describeRemainingCopy(loaded, events)

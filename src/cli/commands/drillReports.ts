@@ -20,7 +20,7 @@ import {
 } from '../../drills/reports.ts'
 import { signDrillFiles, verifyDrillSignature } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
-import { drillModes } from '../../plan/drill.ts'
+import { drillModes, isSimulatedMode } from '../../plan/drill.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import { redirectResult } from '../../workflow/plans/planFile.ts'
 
@@ -37,7 +37,10 @@ export function drillStatus(
   if (journal.note !== undefined) io.err(`${at.journal}: ${journal.note}\n`)
   // Warn if the drill stopped while injecting a fault. That fault may be active on the host, although it was not recorded.
   const last = journal.events.findLast(({ kind }) => kind === 'phase-started' || kind === 'phase-ended')
+  const isSimulated = isSimulatedMode(record.drill.mode)
+  const faults = isSimulated ? [] : state.faults
   const isInFaultPhase =
+    !isSimulated &&
     last?.kind === 'phase-started' &&
     record.drill.phases.some(({ id, kind }) => id === last.phase && kind === 'fault')
   const status = {
@@ -46,7 +49,7 @@ export function drillStatus(
     mode: record.drill.mode,
     outcome: state.ended ?? 'not ended',
     phases: record.drill.phases.map(({ id, title }) => ({ id, title, done: state.done.has(id) })),
-    faults: state.faults.map(({ fault, host }) => ({ fault, host })),
+    faults: faults.map(({ fault, host }) => ({ fault, host })),
     ...(isInFaultPhase && { unfinishedFaultPhase: last.phase }),
   }
   const lines = [
@@ -58,10 +61,8 @@ export function drillStatus(
     ...(isInFaultPhase ? [`  a fault may be active: phase ${last.phase} did not finish`] : []),
   ]
   io.out(`${args.json === true ? JSON.stringify(status) : lines.join('\n')}\n`)
-  const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
   const isAborted = journal.events.some(({ kind }) => kind === 'aborted')
-  const mayHaveActiveFaults =
-    state.ended === undefined || state.ended === 'stopped' || state.faults.length > 0
+  const mayHaveActiveFaults = state.ended === undefined || state.ended === 'stopped' || faults.length > 0
   rememberFlagsOfDrill(record)
   const next = [
     ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
@@ -69,7 +70,7 @@ export function drillStatus(
   ]
   if (!isSimulated && record.drill.spare === undefined)
     for (const command of next) io.err(`next: ${command}\n`)
-  return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
+  return faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
 }
 
 export interface DrillReportArgs extends DrillsDirArgs {

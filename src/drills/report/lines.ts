@@ -21,7 +21,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
       case 'drill-started':
         return log(`drill ${event.drill} ${event.resumed ? 'resumes' : 'begins'} (${event.mode})`)
       case 'guard':
-        return log(`precondition ${formatGuardResult(event.ok)}: ${event.detail} (${event.guard})`)
+        return log(`precondition ${formatGuardResult(event.ok)}: ${event.detail}`)
       case 'phase-started':
         phaseStartedAt = event.at
         return log(`== ${event.phase}: ${event.title}`)

@@ -1,4 +1,4 @@
-import type { Drill, FaultSpec, ProcedureCall } from '../../plan/drill.ts'
+import { type Drill, type FaultSpec, isSimulatedMode, type ProcedureCall } from '../../plan/drill.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 export function formatSeconds(seconds: number | null | undefined): string {
@@ -37,12 +37,11 @@ export const SANDBOX_TITLE_PREFIX = '[sandbox] '
  * mode may be 'live', so we recognize it by the prefix of its title.
  */
 export function describeDrillSetting({ mode, title, spare }: Pick<Drill, 'mode' | 'title' | 'spare'>) {
-  const isSimulatedMode = mode === 'rehearse' || mode === 'tabletop'
   const isOnSpareHosts = spare !== undefined && (mode === 'isolated' || mode === 'live')
   const setting = isOnSpareHosts ? `restore on the spare hosts of ${spare}` : modeDescriptions[mode]
-  return !isSimulatedMode && title.startsWith(SANDBOX_TITLE_PREFIX)
+  return !isSimulatedMode(mode) && title.startsWith(SANDBOX_TITLE_PREFIX)
     ? { simulated: true, setting: 'practice in a sandbox, on simulated hosts' }
-    : { simulated: isSimulatedMode, setting }
+    : { simulated: isSimulatedMode(mode), setting }
 }
 
 /**

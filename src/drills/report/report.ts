@@ -5,6 +5,7 @@ import {
   type DrillIdentity,
   type DrillRecords,
   isRepairPhase,
+  isSimulatedMode,
   type Phase,
   type ProcedureRecord,
   pickDrillComplianceFields,
@@ -173,6 +174,7 @@ export function buildDrillReport(
     },
     findings: [
       ...(source.note === undefined ? [] : [`the journal is incomplete: ${source.note}`]),
+      ...(isSimulatedMode(drill.mode) ? [] : listActiveFaults(phases, faults)),
       ...listFindings(events, objectives, phases, faults, figures),
     ],
     hosts: Object.fromEntries(
@@ -274,6 +276,20 @@ export const describeUnmeasuredObjective = (objective: string): string => `${obj
 export const describePhaseOutcome = ({ id, outcome, detail }: ReportPhase): string =>
   `phase ${id}: ${outcome}${detail === undefined ? '' : `: ${detail}`}`
 
+function listActiveFaults(phases: readonly ReportPhase[], faults: DrillReport['faults']): readonly string[] {
+  return [
+    ...phases
+      .filter(
+        ({ kind, startedAt, seconds }) =>
+          kind === 'fault' && startedAt !== undefined && seconds === undefined,
+      )
+      .map(({ id }) => `phase ${id} has no recorded end: its faults may still be active`),
+    ...faults
+      .filter(({ undone }) => undone === undefined)
+      .map(({ fault, host }) => `the fault ${fault} on ${host} may still be active`),
+  ]
+}
+
 function listFindings(
   events: readonly Event[],
   objectives: readonly ObjectiveResult[],
@@ -292,19 +308,14 @@ function listFindings(
   for (const { of, lost } of losses)
     if (lost.length > 0) findings.push(`${lost.length} of the test writes (${of}) were lost`)
   findings.push(...phases.filter(({ outcome }) => outcome !== 'done').map(describePhaseOutcome))
-  for (const { id, kind, startedAt, seconds } of phases)
-    if (kind === 'fault' && startedAt !== undefined && seconds === undefined)
-      findings.push(`phase ${id} has no recorded end: its faults may still be active`)
   for (const { id, seconds, plannedSeconds } of phases)
     if (seconds !== undefined && plannedSeconds !== undefined && seconds > plannedSeconds)
       findings.push(
         `phase ${id} took ${formatSeconds(seconds)}; the plan allowed ${formatSeconds(plannedSeconds)}`,
       )
-  for (const { fault, host, undone: undoneAt, by, early } of faults) {
-    const subject = `the fault ${fault} on ${host}`
+  for (const { fault, host, by } of faults.filter(({ early }) => early)) {
     const undoneBy = by === 'timer' ? 'its timer' : 'a person'
-    if (undoneAt === undefined) findings.push(`${subject} may still be active`)
-    else if (early) findings.push(`${subject} was undone by ${undoneBy} before the recovery had ended`)
+    findings.push(`the fault ${fault} on ${host} was undone by ${undoneBy} before the recovery had ended`)
   }
   for (const [i, event] of events.entries()) {
     const previous = events[i - 1]

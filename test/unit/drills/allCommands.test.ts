@@ -148,6 +148,8 @@ describe('the commands of drills', () => {
     const cut = join(folder, 'cut')
     const [id = ''] = readdirSync(drillsDir)
     cpSync(join(drillsDir, id), join(cut, id), { recursive: true })
+    const record = join(cut, id, 'drill.json')
+    writeFileSync(record, readFileSync(record, 'utf8').replace('"mode": "tabletop"', '"mode": "live"'))
     const path = join(cut, id, 'journal.jsonl')
     const whole = readFileSync(path)
     let told = ''

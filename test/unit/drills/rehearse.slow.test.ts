@@ -279,9 +279,11 @@ describe('the report of a drill', () => {
       hosts,
       journal: 'a'.repeat(64),
     }
-    const report = buildDrillReport(source, cut)
+    const report = buildDrillReport({ ...source, drill: { ...of.drill, mode: 'live' } }, cut)
     expect(report).toMatchObject({ outcome: 'not ended', passed: false })
     expect(report.findings.join('\n')).toMatch(/may still be active/)
+    // A rehearsal's faults end with its simulated hosts.
+    expect(buildDrillReport(source, cut).findings.join('\n')).not.toMatch(/may still be active/)
     expect(report.findings.join('\n')).toMatch(/phase recover: not executed/)
   })
 
