@@ -109,7 +109,9 @@ async function applyOrContinue(
     const { out: _, ...flags } = args
     return resume({ ...flags, run: unfinished.id, yes: true }, io).catch((error: unknown) => {
       if (!(error instanceof CommandError) || !['stale', 'refused'].includes(error.exit)) throw error
-      io.err(`${error.message}\n`)
+      // If the cause lasts, the new plan is refused for it in full.
+      const cause = error.exit === 'refused' ? error.message.split('\n')[0] : error.message
+      io.err(`run ${unfinished.id} cannot be continued, so the commit is planned again: ${cause}\n`)
       continued = undefined
       earlierRuns.push(unfinished.id)
       return applyNewPlan(args, playbook, commit, io)

@@ -44,7 +44,7 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   if (kind === 'key') {
     await writeBackupKey(args.out ?? BACKUP_KEY_FILE, io)
     io.out(
-      `  TODO add under 'backup': ${ENCRYPT_SETTING.replace(BACKUP_KEY_FILE, () => args.out ?? BACKUP_KEY_FILE)}\n`,
+      `  TODO make sure that 'backup' has: ${ENCRYPT_SETTING.replace(BACKUP_KEY_FILE, () => args.out ?? BACKUP_KEY_FILE)}\n`,
     )
     return exits.ok
   }

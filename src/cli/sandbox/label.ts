@@ -31,6 +31,9 @@ export function withSandboxLabel(io: Io): Io {
         process.stdout.isTTY && text.split('\n').length > process.stdout.rows ? `${LABEL}\n${text}` : text,
       ),
     ),
-    question: (text, signal) => io.question(text.replace(/^\n*/, '$&[sandbox] '), signal),
+    question(text, signal) {
+      lines = 0
+      return io.question(text.replace(/^\n*/, '$&[sandbox] '), signal)
+    },
   }
 }
