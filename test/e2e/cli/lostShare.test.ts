@@ -153,14 +153,18 @@ it('guards a running cluster without a restart, until a reset', async () => {
   expect(listGuardFiles()).toEqual([])
 })
 
-it('takes the guard off a host that is no longer a replica', async () => {
+it.each([
+  ['stays as a worker', 'workers: [d3, w2]'],
+  ['leaves the playbook', 'workers: [w2]'],
+])('takes the guard off a former replica whose host %s', async (_, workers) => {
   const site = await installOnPath()
   const listGuarded = () =>
     ['d1', 'd2', 'd3'].filter(host =>
       Object.values(guardPaths).some(path => site.simulation.hosts[host]?.files[path]),
     )
   editPlaybook(site, '- host: d3', '- host: w1')
-  editPlaybook(site, 'workers: [w1, w2]', 'workers: [d3, w2]')
+  editPlaybook(site, 'workers: [w1, w2]', workers)
+  if (!workers.includes('d3')) editPlaybook(site, /^ {2}d3: .*\n/m, '')
   expect(listGuarded()).toEqual(['d1', 'd2', 'd3'])
   await succeed(site, 'runbook apply dtr-ha.yml --yes --prune')
   expect(listGuarded()).toEqual(['d1', 'd2'])

@@ -1,5 +1,6 @@
 import type { ObservedMember, LeftoverReplica } from '../../../diagnosis/dtrMembers.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
+import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { factQuery } from '../../../plan/fact.ts'
 import type { Check, Command, Step, StepId } from '../../../plan/step.ts'
 import { takeOutOfBalancers } from '../../../products/balancer/drain.ts'
@@ -59,7 +60,8 @@ export function buildRemoveReplicasStep(
   const notMemberChecks = ids.map(id => buildNotMemberCheck(context, id))
   const healthyChecks = healthyIds.map(id => buildMemberHealthyCheck(context, contactReplica, id))
   const goal = members.flatMap(member => buildRemovalGoal(context, member))
-  const reachableHosts = hosts.filter(host => goal.some(check => check.host === host))
+  const contacted = [...goal, ...findNodesToRemove(topology, facts).filter(({ alive }) => alive)]
+  const reachableHosts = hosts.filter(host => contacted.some(one => one.host === host))
   return {
     id: `dtr.remove@${contactReplica.host}:${ids.join(',')}`,
     kind: 'dtr.remove',
