@@ -11,6 +11,7 @@ import { parse, stringify } from 'yaml'
 interface Task {
   readonly id: string
   readonly workflowPayload: string
+  readonly secrets?: { readonly [name: string]: string }
   readonly context: {
     readonly [
       name in 'event_name' | 'job' | 'ref' | 'sha' | 'repository' | 'server_url' | 'token' | 'run_number'
@@ -61,7 +62,7 @@ export async function startRunner(url: string, registrationToken: string, env: N
   const jobs: Job[] = []
   const stop = new AbortController()
 
-  async function runTask({ id, workflowPayload, context }: Task): Promise<void> {
+  async function runTask({ id, workflowPayload, context, secrets }: Task): Promise<void> {
     const job: Job = { name: context.job, event: context.event_name, run: context.run_number, log: '' }
     jobs.push(job)
     const cwd = mkdtempSync(join(folder, 'task-'))
@@ -70,7 +71,10 @@ export async function startRunner(url: string, registrationToken: string, env: N
       withoutActions(Buffer.from(workflowPayload, 'base64').toString(), folder),
     )
     writeFileSync(join(cwd, 'event.json'), JSON.stringify(context.event))
-    writeFileSync(join(cwd, '.secrets'), `GITHUB_TOKEN=${context.token}\n`)
+    const secretLines = Object.entries({ ...secrets, GITHUB_TOKEN: context.token }).map(
+      ([name, value]) => `${name}=${JSON.stringify(value)}\n`,
+    )
+    writeFileSync(join(cwd, '.secrets'), secretLines.join(''))
     const variables = `GITEA_ACTIONS=true GITHUB_SERVER_URL=${context.server_url} GITHUB_REPOSITORY=${context.repository} GITHUB_REF=${context.ref} SHA_REF=${context.sha}`
     const flags = `-W workflow.yml -e event.json -P bastion=-self-hosted --no-cache-server --action-cache-path ${cwd}/cache`
     const argv = [
