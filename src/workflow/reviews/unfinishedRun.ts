@@ -11,9 +11,10 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import { type HostLease, readLeases } from '../../run/leaseState.ts'
 import { chooseJournalCopyHosts } from '../../run/replicate.ts'
 import type { Sessions } from '../../run/runtime.ts'
+import { listNumberedSteps } from '../../views/escapedPlan.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { buildSavedPlan } from '../plans/planFile.ts'
+import { buildSavedPlan, getPlanReport } from '../plans/planFile.ts'
 import { compileWithFacts } from '../runs/editedSteps.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
 import { formatLease, isHeldByLiveRun } from '../runs/lock.ts'
@@ -113,7 +114,7 @@ export function storeDerivedRun(
   runsDir: string,
   playbook: ValidPlaybook,
   copy: RunCopy,
-  { plan }: SavedPlan,
+  saved: SavedPlan,
   approvalBranch: string,
 ): void {
   const { tool, reviewed, risks } = copy.origin
@@ -129,8 +130,9 @@ export function storeDerivedRun(
     ...(set.length > 0 && { set }),
     approvalBranches: [approvalBranch],
     inputs: { playbook: playbook.digest, branches: [] },
+    numbered: listNumberedSteps(getPlanReport(saved)),
     ...(reviewed && { reviewed }),
     ...(risks && { risks }),
   }
-  storeFetchedRun(runsDir, copy.id, { plan, origin, journal: copy.journal })
+  storeFetchedRun(runsDir, copy.id, { plan: saved.plan, origin, journal: copy.journal })
 }
