@@ -2,6 +2,7 @@
 # Put it into .github/workflows/, and write your playbook for site.yml and your drill for drill.yml.
 # Only schedule a drill on spare hosts (docs/spare-hosts.md): a drill checks no approvals.
 # The playbook's backup.to must outlast the job: a bucket, or a folder outside the checkout.
+# The checkout lacks the backups' key: store it as the secret BACKUP_KEY, and write `encrypt: { identity: env:BACKUP_KEY }`.
 # If the backup's job fails with exit code 21, the backup is complete, and the log names a risk that needs an edit.
 # Write a commit's full sha for every <sha>. GitHub tells the person who last edited a `cron` line when a run fails.
 name: runbook schedule
@@ -25,6 +26,7 @@ jobs:
       - run: runbook backup create site.yml --yes --lock-timeout 1h
         env:
           UCP_ADMIN_PASSWORD: ${{ secrets.UCP_ADMIN_PASSWORD }}
+          BACKUP_KEY: ${{ secrets.BACKUP_KEY }}
 
   drift:
     if: github.event.schedule == '40 * * * *'
@@ -46,6 +48,7 @@ jobs:
       - run: runbook drill run drill.yml --yes
         env:
           UCP_ADMIN_PASSWORD: ${{ secrets.UCP_ADMIN_PASSWORD }}
+          BACKUP_KEY: ${{ secrets.BACKUP_KEY }}
       - if: '!cancelled()'
         run: runbook drill report --format html --out drill.html
       - if: '!cancelled()'

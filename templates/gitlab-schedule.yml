@@ -4,6 +4,8 @@
 # That needs the project's CI/CD setting "Minimum role to use pipeline variables" to allow the schedule's owner.
 # Only schedule a drill on spare hosts (docs/spare-hosts.md): a drill checks no approvals.
 # The playbook's backup.to must outlast the job: a bucket, or a folder outside the checkout.
+# The checkout lacks the backups' key: store its line AGE-SECRET-KEY-… as the masked and protected variable BACKUP_KEY,
+# and write `encrypt: { identity: env:BACKUP_KEY }`.
 # If the backup's job fails with exit code 21, the backup is complete, and the log names a risk that needs an edit.
 
 .runbook schedule:

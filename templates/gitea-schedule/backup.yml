@@ -1,4 +1,5 @@
 # A nightly backup. Write your playbook for site.yml. Its backup.to must be a bucket, or a folder outside the checkout.
+# The checkout lacks the backups' key: store it as the secret BACKUP_KEY, and write `encrypt: { identity: env:BACKUP_KEY }`.
 # If the backup's job fails with exit code 21, the backup is complete, and the log names a risk that needs an edit.
 # Put it into .gitea/workflows/ or .forgejo/workflows/. Each schedule has a file of its own, since Gitea 1.25 does not tell
 # a job which one has started it.
@@ -13,6 +14,7 @@ jobs:
     env:
       GITEA_TOKEN: ${{ github.token }}
       UCP_ADMIN_PASSWORD: ${{ secrets.UCP_ADMIN_PASSWORD }}
+      BACKUP_KEY: ${{ secrets.BACKUP_KEY }}
     steps:
       - name: check out
         run: |

@@ -12,6 +12,7 @@ jobs:
     env:
       GITEA_TOKEN: ${{ github.token }}
       UCP_ADMIN_PASSWORD: ${{ secrets.UCP_ADMIN_PASSWORD }}
+      BACKUP_KEY: ${{ secrets.BACKUP_KEY }}
     steps:
       - name: check out
         run: |

@@ -123,7 +123,7 @@ describe.skipIf(reason !== undefined)('pull requests on Gitea', { timeout: 600_0
       'people: { ann: { gitea: ann } }\napprovals: { changes: { count: 1, of: [ann] } }\n',
     )
     writeFileSync(join(site.directory, 'README.md'), 'The shop\n')
-    writeFileSync(join(site.directory, '.gitignore'), '.runbook\n')
+    writeFileSync(join(site.directory, '.gitignore'), '.runbook\nbackup.agekey\n')
     mkdirSync(join(site.directory, '.gitea/workflows'), { recursive: true })
     addWorkflow('gitea.yml', 'runbook.yml')
     const bin = join(site.directory, '../bin')
@@ -203,7 +203,9 @@ describe.skipIf(reason !== undefined)('pull requests on Gitea', { timeout: 600_0
     // Gitea works on a push in the background.
     await sleep(5000)
     await onHost('touch /root/go')
-    expect((await awaitJob('apply')).result).toBe('success')
+    const continued = await awaitJob('apply')
+    expect(continued.result).toBe('success')
+    for (const { log } of [failed, continued]) expect(log).toMatch(/:\d\d 3 +Fetch/)
     expect(await readComment(pull, 'outcome')).toMatch(/applied, with[^]*has continued run/)
     expect(await onHost("cat /root/count; docker node inspect self -f '{{.Spec.Labels}}'")).toMatch(
       /^once\nmap.*disk:ssd/,
@@ -215,11 +217,14 @@ describe.skipIf(reason !== undefined)('pull requests on Gitea', { timeout: 600_0
     async function schedule(name: string): Promise<Job> {
       checkOutMain()
       site.set('steps', [])
+      site.set('backup.encrypt.identity', 'env:BACKUP_KEY')
       const soon = new Date(Date.now() + 75_000)
       addWorkflow(`gitea-schedule/${name}.yml`, 'schedule.yml', `${soon.getUTCMinutes()} * * * *`)
       gitea.push(site.directory, 'main', '.gitea', site.file)
       return awaitJob(name)
     }
+    const key = readFileSync(join(site.directory, 'backup.agekey'), 'utf8')
+    await gitea.call('admin1', 'PUT', '/actions/secrets/BACKUP_KEY', { data: key })
     expect(await schedule('backup')).toMatchObject({ event: 'schedule', result: 'success' })
     expect(await schedule('drill')).toMatchObject({ event: 'schedule', result: 'success' })
     expect(readFileSync(join(runner.artifacts, 'drill.html'), 'utf8')).toContain('every objective met')
