@@ -165,7 +165,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
       await m1.must(
         `docker service update -q --env-add DEBUG=1 --image ${images.registry}/nginx:front shop_web`,
       )
-      expect(await site.done('status', site.file, '--verbose')).toContain('differs in image, environment')
+      expect(await site.done('status', site.file, '--verbose')).toMatch(/differs in image,\s+environment/)
       expect(await change(['web'])).toContain('environment: removes DEBUG')
     })
   })
