@@ -167,7 +167,8 @@ export function listRequiredFacts(
   const wantedProducts = selectProducts(topology, products)
   const planningQueries = wantedProducts.flatMap(product => product.listPlanningQueries(topology, facts))
   const healthChecks = wantedProducts.flatMap(product => product.healthy(topology))
-  const aboutSteps = facts && products.flatMap(one => one.listQueriesAboutSteps?.(plan.steps, facts) ?? [])
+  const aboutSteps =
+    facts && products.flatMap(one => one.listQueriesAboutSteps?.(plan.steps, facts, topology) ?? [])
   const queries = uniqueQueries([
     ...planningQueries,
     ...(aboutSteps ?? []),

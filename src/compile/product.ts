@@ -60,7 +60,11 @@ export interface Product {
    * Returns extra host queries that depend on the whole plan, such as digests of the files that its steps will replace. Called
    * even if `--only` excludes this product.
    */
-  readonly listQueriesAboutSteps?: (steps: readonly Step[], facts: Facts) => readonly FactRef[]
+  readonly listQueriesAboutSteps?: (
+    steps: readonly Step[],
+    facts: Facts,
+    topology: Topology,
+  ) => readonly FactRef[]
   /**
    * Returns host queries that are used only to report errors and warnings, not to plan steps. They may go to hosts that have no
    * role in the playbook. Such hosts are allowed to be unreachable.

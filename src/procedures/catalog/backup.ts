@@ -12,6 +12,7 @@ import { objectRequestFact } from '../../products/swarmObjects/saved.ts'
 import { absentObjectsFact, swarmObjectsFact } from '../../products/swarmObjects/listing.ts'
 import { checkDataIsWhole } from '../status/doubtfulData.ts'
 import { checkObjectsAreBack, listMissingObjectQueries } from '../status/missingObjects.ts'
+import { listBackupQueries } from '../backup/backupRequired.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { checkUndeclaredVolumes, listCoverageQueries } from '../backup/undeclaredVolumes.ts'
@@ -38,6 +39,11 @@ export const backup: Product = {
     ...listBackupQueriesBeforePrune(topology),
     ...listRepositoryHealthQueries(topology),
   ],
+  // `--only` can leave this plugin out of a plan. An irreversible step must still know whether there is a recent backup.
+  listQueriesAboutSteps: (steps, _facts, topology) =>
+    topology.only?.products && steps.some(step => step.risk === 'irreversible' && !step.inferredRisk)
+      ? listBackupQueries(topology)
+      : [],
   rules: checkBackupSpec,
   listFindingQueries: (topology, facts) => [
     ...listCoverageQueries(topology, facts),

@@ -43,6 +43,18 @@ it('takes another major version for irreversible, and needs a recent backup for 
   await succeed(site, `runbook rollback --stack shop -f ${FILE} --dry-run`)
 })
 
+it.each(['shop_db', 'convert', 'm1'])('sees the backup when the plan is limited by --only %s', async only => {
+  setImage('postgres:18')
+  const step =
+    '{ name: convert, hosts: [m1], risk: irreversible, command: { shell: convert, creates: /done } }'
+  if (only !== 'shop_db') editFile(site, FILE, /$/, `steps: [${step}]\n`)
+  const planOnly = () => site.type(`runbook plan ${FILE} --only ${only}`)
+  expect((await planOnly()).text).toMatch(/RB0869.*have no record of a backup/)
+  await backUp()
+  const { code, text } = await planOnly()
+  expect([code, text]).toEqual([0, expect.stringMatching(/RB0869.*is complete and verified/)])
+})
+
 it('warns neither of a new volume, nor of the way back from a version that never started', async () => {
   site.simulation.shared['images'] = { 'postgres:18': 'crashing' }
   await backUp()
