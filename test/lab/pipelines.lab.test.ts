@@ -223,6 +223,8 @@ describe.skipIf(reason !== undefined)('pull requests on Gitea', { timeout: 600_0
       gitea.push(site.directory, 'main', '.gitea', site.file)
       return awaitJob(name)
     }
+    // The playbook does not name the IPv6 addresses of the lab's hosts. So RB0943 refuses the drill, and advises this.
+    await site.lab.host('spare1').must('sysctl net.ipv6.conf.eth0.disable_ipv6=1')
     const key = readFileSync(join(site.directory, 'backup.agekey'), 'utf8')
     await gitea.call('admin1', 'PUT', '/actions/secrets/BACKUP_KEY', { data: key })
     expect(await schedule('backup')).toMatchObject({ event: 'schedule', result: 'success' })
