@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
-import { createReadStream, createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
+import { createReadStream, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { pipeline } from 'node:stream/promises'
 import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -41,7 +41,7 @@ export async function fetchMissingBundleFiles(
     }
     try {
       const name = file.slice(bundle.folder.replace(/\/+$/, '').length + 1)
-      await failOnStoreError(pipeline(store.get(name), hashChunks, createWriteStream(tempPath)))
+      await failOnStoreError(writeFile(tempPath, hashChunks(store.get(name))))
       const actualDigest = hash.digest('hex')
       if (actualDigest !== sha256)
         throw new CommandError(
